@@ -337,6 +337,16 @@ static bool take_first_try(struct session *session, const struct completion *don
     return true;
 }
 
+/* A move was refused, for example because its destination stays locked. The moves after it may have
+ * the same problem, so they try together. In turns, each would hold the element for a timeout. */
+static void doubt_moves(struct blocked_key *key)
+{
+    for (struct list *link = key->places.next; link != &key->places; link = link->next) {
+        struct blocked_client *client = LIST_MEMBER(link, struct blocked_place, link)->client;
+        client->is_doubtful = client->command->across == ACROSS_LIST_MOVE;
+    }
+}
+
 /* A parked client gets no error when its key changes its type. */
 static bool take_later_try(struct blocked_client *client, const struct completion *done)
 {
@@ -355,8 +365,11 @@ static bool take_later_try(struct blocked_client *client, const struct completio
         }
         return false;
     }
-    client->was_refused =
-        done->state == REQUEST_NOT_RUN && client->command->across == ACROSS_LIST_MOVE;
+    if (done->state != REQUEST_NOT_RUN) {
+        client->is_doubtful = false;
+    } else if (!client->is_doubtful && client->command->across == ACROSS_LIST_MOVE) {
+        doubt_moves(client->tried->key);
+    }
     /* The client's other keys may have elements. If its wait has ended, blocked_turn answers. */
     end_try(client);
     for (uint32_t i = 0; i < client->places_count; i++) {

@@ -45,7 +45,7 @@ struct blocked_client {
     struct slice lost_key; /* whose stream or group is gone; borrowed from its queue */
     uint32_t moved_slot;   /* BLOCKED_MOVED */
     bool is_silent;        /* does not want the reply */
-    bool was_refused;      /* Its last try was not run, so the next client does not wait for it. */
+    bool is_doubtful;      /* Its try may be refused, so the next client does not wait for it. */
     uint64_t since_ms;
     uint64_t deadline_ms;   /* UINT64_MAX: never */
     struct heap_node timer; /* due at the deadline, or earlier to claim stream entries */

@@ -311,7 +311,7 @@ static void try_key(struct executor *executor, struct blocked_key *key)
         supply_of(key, type)->count = count;
     }
     const uint64_t elements = max_u64(key->supplies[0].count, key->supplies[1].count);
-    uint32_t doubtful = 0; /* tries that will probably be refused again */
+    uint32_t doubtful = 0;
     for (struct list *link = key->places.next; link != &key->places && elements > 0;
          link = link->next) {
         struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
@@ -323,7 +323,7 @@ static void try_key(struct executor *executor, struct blocked_key *key)
             key->tries - doubtful < supply_of(key, type)->count) {
             blocked_try(place);
         }
-        doubtful += place->client->tried == place && place->client->was_refused;
+        doubtful += place->client->tried == place && place->client->is_doubtful;
     }
     if (key->has_readers) {
         blocked_streams_try(executor, key);

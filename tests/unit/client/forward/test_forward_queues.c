@@ -436,16 +436,16 @@ UNIT_TEST(forward_queues, a_group_of_moves_commits_in_the_shard_of_its_destinati
     close_workers();
 }
 
-/* The first two workers cannot use their destination, because its shard is down or it stays locked.
- * A try takes request-timeout to find that out. */
+/* Only the last worker can use its destination. The others' shard is down, or their key stays
+ * locked. They must not find that out one after another, because each try takes request-timeout. */
 UNIT_TEST(forward_queues, moves_that_cannot_run_leave_the_job_to_a_later_worker)
 {
     for (int is_locked = 0; is_locked < 2; is_locked++) {
         open_workers(1);
-        for (uint32_t i = 0; i < 3; i++) {
-            lab_client_say(&workers[i], i == 2      ? "BLMOVE c b LEFT LEFT 0"
-                                        : is_locked ? "BLMOVE c {b}2 LEFT LEFT 0"
-                                                    : "BLMOVE c a LEFT LEFT 0");
+        for (uint32_t i = 0; i < WORKERS; i++) {
+            lab_client_say(&workers[i], i == WORKERS - 1 ? "BLMOVE c b LEFT LEFT 0"
+                                        : is_locked      ? "BLMOVE c {b}2 LEFT LEFT 0"
+                                                         : "BLMOVE c a LEFT LEFT 0");
             shard_lab_run(100);
         }
         if (is_locked) {
@@ -455,7 +455,7 @@ UNIT_TEST(forward_queues, moves_that_cannot_run_leave_the_job_to_a_later_worker)
         lab_crash(shard_lab_leader(2));
         shard_lab_run(3000);
         shard_lab_expect(1, "RPUSH c job1", ":1");
-        CU_ASSERT_EQUAL(job_in(lab_client_hear(&workers[2], is_locked ? 11000 : 6000)), 1);
+        CU_ASSERT_EQUAL(job_in(lab_client_hear(&workers[WORKERS - 1], 6000)), 1);
         for (uint32_t i = 0; i < WORKERS; i++) {
             lab_client_deinit(&workers[i]);
         }
