@@ -208,8 +208,6 @@ def test_the_first_node_remembers_members_that_joined_in_the_lost_part(new_clust
     damage(first.data / "raft.db-wal", "emptied")
     first.restart()
     assert eventually("the node serves", lambda: first.ask("GET", "key")) == VALUE
-    index = int(first.info("raft")["raft_commit_index"])  # A follower serves entries before it has stored them.
-    wait_until("the members are stored again", lambda: int(first.info("raft")["raft_persisted_index"]) >= index)
     first.kill()
     for pattern in ("raft.db*", "state.db*", "log-end"):  # A crash in the middle of a repair leaves this.
         for file in first.data.glob(pattern):

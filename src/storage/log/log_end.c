@@ -192,26 +192,7 @@ enum result log_end_lower(struct raft_db *db)
 
 /* ---- The members ---- */
 
-enum result log_end_write_members(struct raft_db *db, const struct raft_entry *entry)
-{
-    char path[PATH_MAX];
-    struct buf *note = &db->end.note;
-    (void)snprintf(path, sizeof(path), "%s/" LOG_MEMBERS_NAME, db->directory);
-    buf_clear(note);
-    bytes_put_u64(note, FORMAT_VERSION);
-    bytes_put_u64(note, entry->index);
-    bytes_put_slice(note, blob_slice(entry->payload));
-    if (!db->end.is_open || note_file_write(path, note) || is_disk_full()) {
-        return RESULT_OK;
-    }
-    if (db->file.failures_are_fatal) {
-        storage_fatal("write", path, strerror(errno), REMEDY_IO);
-    }
-    logger_log(LOGGER_ERROR, "cannot write %s: %s; " REMEDY_IO, path, strerror(errno));
-    return RESULT_IO;
-}
-
-uint64_t log_end_read_members(const char *directory, struct raft_configuration *out)
+static uint64_t read_members(const char *directory, struct raft_configuration *out, uint64_t *term)
 {
     char path[PATH_MAX];
     struct buf note = {0};
@@ -223,6 +204,43 @@ uint64_t log_end_read_members(const char *directory, struct raft_configuration *
         index = bytes_get_u64(&reader);
         index = raft_configuration_decode(bytes_get_slice(&reader), out) == RESULT_OK ? index : 0;
     }
+    *term = bytes_get_u64(&reader);
     buf_deinit(&note);
     return index;
+}
+
+/* A node that fetches its log again receives entries that are older than its copy. */
+static bool has_newer_members(const struct raft_db *db, const struct raft_entry *entry)
+{
+    struct raft_configuration copy;
+    uint64_t term;
+    return read_members(db->directory, &copy, &term) > entry->index && term >= entry->term &&
+           memcmp(copy.cluster_id, db->state.cluster_id, RAFT_CLUSTER_ID_BYTES) == 0;
+}
+
+enum result log_end_write_members(struct raft_db *db, const struct raft_entry *entry)
+{
+    char path[PATH_MAX];
+    struct buf *note = &db->end.note;
+    (void)snprintf(path, sizeof(path), "%s/" LOG_MEMBERS_NAME, db->directory);
+    buf_clear(note);
+    bytes_put_u64(note, FORMAT_VERSION);
+    bytes_put_u64(note, entry->index);
+    bytes_put_slice(note, blob_slice(entry->payload));
+    bytes_put_u64(note, entry->term);
+    if (!db->end.is_open || has_newer_members(db, entry) || note_file_write(path, note) ||
+        is_disk_full()) {
+        return RESULT_OK;
+    }
+    if (db->file.failures_are_fatal) {
+        storage_fatal("write", path, strerror(errno), REMEDY_IO);
+    }
+    logger_log(LOGGER_ERROR, "cannot write %s: %s; " REMEDY_IO, path, strerror(errno));
+    return RESULT_IO;
+}
+
+uint64_t log_end_read_members(const char *directory, struct raft_configuration *out)
+{
+    uint64_t term;
+    return read_members(directory, out, &term);
 }

@@ -15,8 +15,8 @@
  * Consensus-Based Storage", FAST 2018.
  *
  * A second note, "log-members", copies the newest configuration entry: the format version 1, the
- * index, and the payload after its size. Without it, the first node of a cluster would forget the
- * other members together with the end of its log.
+ * index, the payload after its size, and the term. Without it, the first node of a cluster would
+ * forget the other members together with the end of its log.
  */
 #ifndef QUORUM_STORAGE_LOG_LOG_END_H
 #define QUORUM_STORAGE_LOG_LOG_END_H
@@ -68,7 +68,8 @@ void log_end_flush(struct raft_db *db);
 /* Durably limits the evidence to committed entries. After RESULT_FULL, the log must stay whole. */
 MUST_CHECK enum result log_end_lower(struct raft_db *db);
 
-/* Durably copies a configuration entry. On a full disk, the older copy stays. RESULT_IO, logged. */
+/* Durably copies a configuration entry, unless the copy is newer. On a full disk, the older copy
+ * stays. RESULT_IO, logged. */
 MUST_CHECK enum result log_end_write_members(struct raft_db *db, const struct raft_entry *entry);
 
 /* Returns the index of that entry, or 0 if there is no readable copy. */

@@ -214,6 +214,26 @@ UNIT_TEST(damaged_dir, refuses_what_nobody_could_catch_up_and_moves_nothing)
     state_fixture_deinit(&fixture);
 }
 
+UNIT_TEST(damaged_dir, a_log_that_is_fetched_again_does_not_hide_later_members)
+{
+    struct state_fixture fixture;
+    state_fixture_init(&fixture);
+    CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture.base), RESULT_OK);
+    fixture_append_configuration(&fixture.base, 0xa1);
+    fixture_append_configuration(&fixture.base, 0xa1);
+    fixture_close(&fixture.base);
+    for (int repairs = 0; repairs < 2; repairs++) {
+        destroy_file(&fixture, "raft.db");
+        CU_ASSERT_EQUAL(damaged_dir_recover(&fixture.base.options, &fixture.base.bootstrap),
+                        RESULT_OK);
+        CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture.base), RESULT_OK);
+        fixture.base.bootstrap.members_count = 1; /* The cluster began with this node alone. */
+        fixture_append_configuration(&fixture.base, 0xa1);
+        fixture_close(&fixture.base);
+    }
+    state_fixture_deinit(&fixture);
+}
+
 UNIT_TEST(damaged_dir, refuses_when_the_cluster_is_not_known_or_another_nodes)
 {
     struct state_fixture fixture;
