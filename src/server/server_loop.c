@@ -207,7 +207,8 @@ static void end_turn(struct server *server)
     server_disk_watch_growth(server);
     replica_note_state_backlog(server->loop.replica, state_store_backlog(server->state));
     replica_note_receive_backlog(server->loop.replica, snapshot_files_backlog(server->snapshots));
-    replica_note_merged_bytes(server->loop.replica, snapshot_files_merged_bytes(server->snapshots));
+    replica_note_verified_bytes(server->loop.replica,
+                                snapshot_files_verified_bytes(server->snapshots));
     bool is_to_write = hand_out_ahead(server);
     if (replica_end_turn(server->loop.replica, &ready) != RESULT_OK) {
         logger_log(LOGGER_ERROR,

@@ -349,7 +349,7 @@ struct snapshot_receive {
     bool is_loaded; /* all rows are there: to be installed as soon as no script is at work */
     enum result load_result; /* then */
     uint64_t turn_bytes;     /* of rows taken in this turn */
-    uint64_t merged_bytes;   /* while VERIFYING */
+    uint64_t verified_bytes; /* while VERIFYING */
     uint64_t loaded_bytes;   /* of all rows so far */
     uint64_t reported_ms;    /* when the progress was last logged */
     uint64_t installs;       /* since the start, as is the next */

@@ -126,7 +126,7 @@ void replica_note_state_backlog(struct replica *replica, uint64_t bytes);
 void replica_note_receive_backlog(struct replica *replica, uint64_t bytes);
 
 /* Reports the progress of a RECEIVE_VERIFY that checks the rows. */
-void replica_note_merged_bytes(struct replica *replica, uint64_t bytes);
+void replica_note_verified_bytes(struct replica *replica, uint64_t bytes);
 
 /* A LOG_READ ended; the entries, as they are in the log, are borrowed for the call. None: they were
  * compacted meanwhile. */

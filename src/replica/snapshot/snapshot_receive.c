@@ -365,9 +365,9 @@ static uint64_t patience_ms(const struct replica *replica)
     return replica->self_info.is_disk_low ? PATIENCE_MS_WITHOUT_ROOM : SNAPSHOT_PATIENCE_MS;
 }
 
-void replica_note_merged_bytes(struct replica *replica, uint64_t bytes)
+void replica_note_verified_bytes(struct replica *replica, uint64_t bytes)
 {
-    replica->receive->merged_bytes = bytes;
+    replica->receive->verified_bytes = bytes;
 }
 
 struct receive_progress snapshot_receive_progress(const struct replica *replica)
@@ -375,7 +375,7 @@ struct receive_progress snapshot_receive_progress(const struct replica *replica)
     const struct snapshot_receive *receive = replica->receive;
     struct receive_progress progress = {"fetched", receive->written};
     if (receive->phase == RECEIVE_VERIFYING) {
-        progress = (struct receive_progress){"verified", receive->merged_bytes};
+        progress = (struct receive_progress){"verified", receive->verified_bytes};
     } else if (receive->phase >= RECEIVE_LOADING) {
         progress = (struct receive_progress){"loaded", receive->loaded_bytes};
     }

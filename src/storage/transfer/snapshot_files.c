@@ -78,7 +78,7 @@ struct snapshot_files {
     struct verified *verified;     /* of the outcome taken last */
     uint64_t unwritten_bytes;      /* of pieces that are not known to be written */
     struct received_file received; /* the thread's, but for its path */
-    _Atomic uint64_t merged_bytes;
+    _Atomic uint64_t verified_bytes;
     bool is_closing; /* under the worker's mutex */
 };
 
@@ -162,7 +162,7 @@ static enum result read_received(const struct snapshot_files *files, struct veri
 
 static enum result count_verified(const struct state_row *row, void *context)
 {
-    ((struct snapshot_files *)context)->merged_bytes += row->key.size + row->value.size;
+    ((struct snapshot_files *)context)->verified_bytes += row->key.size + row->value.size;
     return RESULT_OK;
 }
 
@@ -179,7 +179,7 @@ static void verify(struct snapshot_files *files, const struct job *job)
         outcome.result =
             read_received(files, verified, job->checks_rows ? count_verified : NULL, files);
     }
-    files->merged_bytes = 0;
+    files->verified_bytes = 0;
     if (outcome.result == RESULT_OK) {
         outcome.meta = &verified->meta;
     }
@@ -456,9 +456,9 @@ uint64_t snapshot_files_backlog(const struct snapshot_files *files)
     return files->unwritten_bytes;
 }
 
-uint64_t snapshot_files_merged_bytes(const struct snapshot_files *files)
+uint64_t snapshot_files_verified_bytes(const struct snapshot_files *files)
 {
-    return files->merged_bytes;
+    return files->verified_bytes;
 }
 
 int snapshot_files_descriptor(const struct snapshot_files *files)

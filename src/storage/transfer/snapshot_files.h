@@ -75,7 +75,7 @@ void snapshot_files_receive_drop(struct snapshot_files *files);
 uint64_t snapshot_files_backlog(const struct snapshot_files *files);
 
 /* How many bytes of rows the running verification has read from the received files. */
-uint64_t snapshot_files_merged_bytes(const struct snapshot_files *files);
+uint64_t snapshot_files_verified_bytes(const struct snapshot_files *files);
 
 /* Readable when there is an outcome (an eventfd). */
 int snapshot_files_descriptor(const struct snapshot_files *files);

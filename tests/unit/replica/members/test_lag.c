@@ -191,7 +191,7 @@ UNIT_TEST(lag, a_snapshot_shows_its_progress)
     }
     slow->state.operations[0].due_ms += 10000;
     for (uint64_t i = 1; i <= 41; i++) {
-        replica_note_merged_bytes(slow->replica, i * 100000);
+        replica_note_verified_bytes(slow->replica, i * 100000);
         lab_run_for(&lab, 100);
     }
     EXPECT_TEXT(reasons_of(slow), "...100 % has arrived, and 51 % is verified, with about ...");
