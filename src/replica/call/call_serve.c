@@ -58,6 +58,7 @@ struct caller {
     uint64_t proposed_end; /* above all numbers in that set */
     struct list held;      /* the calls of that set that still wait (held_calls.h) */
     uint64_t backlog_reported_ms;
+    uint64_t backlog_reported_end; /* proposed_end at that time */
     uint64_t proposed_term;
     uint64_t dropped_batches; /* batches.dropped_count when that set was last emptied */
     struct buf message;       /* the answers that are not sent yet, after their header */
@@ -316,11 +317,16 @@ static void report_backlog(struct replica *replica, struct caller *caller)
     /* A late try may have only a quarter of request-timeout. */
     const uint64_t interval_ms = replica->options.request_timeout_ms / 16;
     const uint64_t since_ms = list_is_empty(&caller->held) ? backlog_find_oldest_ms(replica) : 0;
+    const bool has_advanced =
+        replica->batches.backlog_ms >= max_u64(since_ms, caller->backlog_reported_ms) + interval_ms;
+    /* On a slow disk, a new call could use up that time before the next commit. */
+    const bool has_joined =
+        caller->proposed_end > caller->backlog_reported_end && backlog_is_moving(replica);
     if (keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS ||
-        replica->batches.backlog_ms <
-            max_u64(since_ms, caller->backlog_reported_ms) + interval_ms) {
+        !(has_advanced || has_joined)) {
         return;
     }
+    caller->backlog_reported_end = caller->proposed_end;
     caller->backlog_reported_ms = replica->now_ms;
     struct running_call call = {
         .name = {caller->origin,

@@ -83,7 +83,7 @@ void backlog_note_bulk(struct replica *replica, bool is_own)
 
 void backlog_note_work(struct replica *replica, const struct batch_header *header)
 {
-    if (header->commands_bytes >= WRITE_WINDOW_FIRST_BYTES ||
+    if (header->commands_bytes >= LIMIT_ENTRY_BYTES_SOFT / 2 ||
         replica->share->steps >= FAIR_SHARE_COSTLY_STEPS) {
         backlog_note_bulk(replica, header->origin == replica->self);
     }

@@ -33,7 +33,7 @@
 enum {
     FILE_WALS = 4,    /* a file of the log is full with so many times the bytes of wal_bytes_max */
     DENSE_FACTOR = 3, /* a WAL with more bytes than so many times its rows is worth folding */
-    FIRST_WAL_DIVISOR = 4,
+    FIRST_WAL_DIVISOR = 16,
     SMALL_COMMIT_BYTES = 32 * 1024,
     /* Commits wait for a fold, and its time follows the bytes of its rows. It also takes three
      * flushes, which so many commits must share. */
@@ -41,6 +41,8 @@ enum {
     FOLD_COMMITS_MIN = 48,
     /* A slow disk must show progress within a backlog. A larger unit is a group of its own. */
     GROUP_BYTES_MAX = 4 * 1024 * 1024,
+    GROUP_BYTES_MIN = 256 * 1024,
+    GROUP_US = 400 * 1000,
     FULL_PAUSE_MS = 100, /* between two tries on a full disk */
     /* What a commit may take on a disk that the loop thread waits for. After one that took longer
      * it does not wait for so many times as long, or until so many were quick one after the other.
@@ -58,6 +60,8 @@ struct group {
     struct worker_job *first;
     struct worker_job *last;
     uint64_t units; /* of persistence */
+    uint64_t bytes;
+    uint64_t begun_us;
     uint64_t commit_microseconds;
 };
 
@@ -67,16 +71,36 @@ static bool is_written(const struct unit *unit)
     return unit->kind == UNIT_PERSIST || unit->kind == UNIT_RESET;
 }
 
-static struct group cut_group(struct worker_job *first)
+/* Limits later groups to what the disk writes in GROUP_US. Smaller groups do not help a disk whose
+ * flushes are slow at any size, so a group may always take 2.5 times as long as a small one. */
+static void adapt_group_size(struct log_store *store, const struct group *group)
 {
-    struct group group = {.first = first, .last = first, .units = 0};
-    uint64_t bytes = 0;
+    const uint64_t took_us = max_u64(log_store_now_us() - group->begun_us, 1);
+    if (group->bytes <= GROUP_BYTES_MIN || group->units == 1) {
+        store->small_group_us = took_us;
+    }
+    const uint64_t target_us = max_u64(GROUP_US, store->small_group_us * 5 / 2);
+    /* A disk's cache can make one group look fast, so the limit rises in steps. */
+    const uint64_t bytes = min_u64(group->bytes * target_us / took_us, 3 * group->bytes);
+    store->group_bytes = took_us > target_us ? bytes : max_u64(store->group_bytes, bytes);
+    if (group->bytes < SMALL_COMMIT_BYTES && took_us > GROUP_US) {
+        store->group_bytes = GROUP_BYTES_MAX;
+    } else if (store->db.number == 0 && !store->is_in_one_file) {
+        store->group_bytes = GROUP_BYTES_MIN; /* leaves_first_file says why. */
+    }
+}
+
+static struct group cut_group(const struct log_store *store, struct worker_job *first)
+{
+    const uint64_t bytes_max =
+        min_u64(max_u64(store->group_bytes, GROUP_BYTES_MIN), GROUP_BYTES_MAX);
+    struct group group = {.first = first, .last = first, .begun_us = log_store_now_us()};
     for (struct worker_job *job = first; job != NULL; job = job->next) {
         struct unit *unit = unit_of(job);
-        bytes += unit->bytes;
-        if (job != first && (bytes > GROUP_BYTES_MAX || !is_written(unit))) {
+        if (job != first && (group.bytes + unit->bytes > bytes_max || !is_written(unit))) {
             break;
         }
+        group.bytes += unit->bytes;
         group.last = job;
         group.units += unit->kind == UNIT_PERSIST;
     }
@@ -334,6 +358,7 @@ static void count_group(struct log_store *store, const struct group *group)
 /* From here on the units are the loop thread's. */
 static void report_group(struct log_store *store, const struct group *group)
 {
+    adapt_group_size(store, group);
     worker_lock(store->worker);
     store->durable_id = unit_of(group->last)->persist.id;
     worker_hand_back(store->worker, group->first, group->last);
@@ -470,7 +495,7 @@ void log_groups_write(struct worker_job *first, void *context)
             first = next;
             continue;
         }
-        struct group group = cut_group(first);
+        struct group group = cut_group(store, first);
         if (!write_group(store, &group)) {
             give_up(store, first);
             return;
@@ -485,7 +510,7 @@ void log_groups_write(struct worker_job *first, void *context)
 struct worker_job *log_groups_write_here(struct log_store *store, struct worker_job *first)
 {
     while (first != NULL) {
-        struct group group = cut_group(first);
+        struct group group = cut_group(store, first);
         if (try_group(store, &group) != RESULT_OK) {
             return first;
         }

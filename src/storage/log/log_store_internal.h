@@ -61,13 +61,15 @@ struct log_reader {
 };
 
 struct log_store {
-    struct raft_db db;      /* the store thread's while it runs, as are the next five */
-    uint64_t compact_index; /* the log may begin behind it */
-    bool is_in_one_file;    /* and has to stay there */
-    uint64_t file_bytes;    /* of the file being written, without its WAL */
-    bool is_full;           /* the last try found no room */
-    bool has_given_up;      /* the store is to stop, and there was no room for the rest */
-    struct kept_log kept;   /* files that the log no longer begins in */
+    struct raft_db db;       /* the store thread's while it runs, as are the next five */
+    uint64_t compact_index;  /* the log may begin behind it */
+    bool is_in_one_file;     /* and has to stay there */
+    uint64_t file_bytes;     /* of the file being written, without its WAL */
+    bool is_full;            /* the last try found no room */
+    bool has_given_up;       /* the store is to stop, and there was no room for the rest */
+    struct kept_log kept;    /* files that the log no longer begins in */
+    uint64_t group_bytes;    /* the writing thread's limit for one transaction */
+    uint64_t small_group_us; /* the duration of its last transaction of the smallest size */
     uint64_t wal_bytes_max;
     struct disk_reserve *reserve;
     uint32_t promise_ms; /* that this run may have made */

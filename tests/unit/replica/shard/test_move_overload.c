@@ -123,6 +123,17 @@ static void expect_move(struct overload shape, uint32_t multiple)
     shard_lab_close();
 }
 
+UNIT_TEST(move_overload, commits_that_take_most_of_the_timeout_fail_no_write)
+{
+    open_load((struct overload){3, "SET", "bcfc", 100000, 60, 300});
+    (void)move_under_load(2);
+    for (uint32_t i = 0; i < 3; i++) {
+        shard_lab.labs[1]->nodes[i].disk.bytes_per_ms = RATE;
+    }
+    end_load();
+    shard_lab_close();
+}
+
 UNIT_TEST(move_overload, both_shards_are_saturated)
 {
     expect_move((struct overload){1, "SET", "bcfc", 100000, 60, RATE}, 8);

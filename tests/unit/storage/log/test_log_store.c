@@ -416,7 +416,7 @@ UNIT_TEST(log_store, no_commit_checkpoints_by_itself)
     enum { COUNT = 6, BYTES = 1024 * 1024 };
     struct fixture fixture;
     fixture_init(&fixture);
-    fixture.options.wal_bytes_max = 64 * BYTES;
+    fixture.options.wal_bytes_max = 256 * BYTES;
     CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_OK);
     off_t before = fixture_file_size(&fixture, "raft.db");
     char *text = mem_alloc_zeroed(1, BYTES + 1);
