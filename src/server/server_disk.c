@@ -12,9 +12,7 @@
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/log_debt.h"
 #include "replica/service.h"
-#include "replica/shard/shards.h"
 #include "replica/snapshot/snapshot.h"
-#include "replica/write/backlog.h"
 #include "server/server_internal.h"
 #include "server/slow_disk.h"
 
@@ -202,10 +200,19 @@ void server_disk_guard_files(struct server *server)
     log_store_flush_end(server->store);
 }
 
-static bool is_exporting_under_overload(const struct replica *replica)
+static uint64_t measure_followers_ms(struct server *server)
 {
-    const enum move_phase phase = shards_state(replica)->move.phase;
-    return (phase == MOVE_EXPORTING || phase == MOVE_FROZEN) && backlog_slows_writes(replica);
+    const struct replica *replica = server->loop.replica;
+    struct raft_progress rows[LIMIT_MEMBERS];
+    const uint32_t count = replica_get_progress(replica, rows, LIMIT_MEMBERS);
+    uint32_t voters_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (replica_member_role(replica, rows[i].id) == RAFT_VOTER) {
+            rows[voters_count++] = rows[i];
+        }
+    }
+    return slow_disk_others_ms(server->disk_followers, rows, voters_count,
+                               replica_raft_status(replica)->last_index, server->loop.now_ms);
 }
 
 void server_disk_watch_speed(struct server *server)
@@ -221,7 +228,7 @@ void server_disk_watch_speed(struct server *server)
                                    now_ms),
         .timeout_ms = replica_options(server->loop.replica)->request_timeout_ms,
         .is_full = stats.is_full,
-        .protects_move = is_exporting_under_overload(server->loop.replica)};
+        .others_ms = measure_followers_ms(server)};
     if (slow_disk_prefers_log(log)) {
         state_store_yield_disk();
     }

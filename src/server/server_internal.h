@@ -176,6 +176,7 @@ struct server {
     struct loop_standby *standby;
     bool is_writing; /* the main thread is in a log write, so the standby has the loop */
     struct slow_disk_lag disk_lag;
+    struct slow_disk_follower disk_followers[LIMIT_MEMBERS];
     uint64_t writing_us; /* of this turn: what this thread took to write the log */
     bool is_done;
     char run_id[SERVER_RUN_ID_BYTES];

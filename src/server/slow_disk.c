@@ -23,13 +23,44 @@ bool slow_disk_prefers_log(struct slow_disk_log log)
 {
     enum { LAG_MS_MIN = 200 };
     return !log.is_full && min_u64(log.waited_ms, log.lag_ms) > LAG_MS_MIN &&
-           log.waited_ms < log.timeout_ms;
+           log.waited_ms < log.timeout_ms + log.others_ms;
 }
 
-/* Under overload, equal disks take turns to lag by a few seconds. Each new leader of a source rolls
- * its move back, so a long move would never finish. */
+static uint64_t note_delay(struct slow_disk_follower *follower, uint64_t delay_ms, uint64_t now_ms)
+{
+    const uint64_t period = now_ms / SLOW_DISK_PERIOD_MS;
+    if (period != follower->period) {
+        follower->longest_ms[1] = period == follower->period + 1 ? follower->longest_ms[0] : 0;
+        follower->longest_ms[0] = 0;
+        follower->period = period;
+    }
+    follower->longest_ms[0] = max_u64(follower->longest_ms[0], delay_ms);
+    return max_u64(follower->longest_ms[0], follower->longest_ms[1]);
+}
+
+uint64_t slow_disk_others_ms(struct slow_disk_follower followers[LIMIT_MEMBERS],
+                             const struct raft_progress *voters, uint32_t count,
+                             uint64_t last_index, uint64_t now_ms)
+{
+    uint64_t least_ms = UINT64_MAX;
+    for (uint32_t i = 0; i < LIMIT_MEMBERS; i++) {
+        struct slow_disk_follower *follower = &followers[i];
+        if (i >= count || !voters[i].recently_active || voters[i].state != RAFT_REPLICATE) {
+            follower->id = RAFT_ID_NONE;
+            continue;
+        }
+        if (follower->id != voters[i].id) {
+            *follower = (struct slow_disk_follower){.id = voters[i].id};
+        }
+        const uint64_t delay_ms =
+            slow_disk_lag_ms(&follower->lag, voters[i].match_index, last_index, now_ms);
+        least_ms = min_u64(least_ms, note_delay(follower, delay_ms, now_ms));
+    }
+    return least_ms == UINT64_MAX ? 0 : least_ms;
+}
+
 uint64_t slow_disk_counted_ms(struct slow_disk_log log)
 {
-    const uint64_t lag_ms = minus_u64(log.lag_ms, log.protects_move ? log.timeout_ms : 0);
-    return log.is_full ? log.waited_ms : min_u64(log.waited_ms, lag_ms);
+    const uint64_t excess_ms = minus_u64(log.waited_ms, min_u64(log.others_ms, log.timeout_ms));
+    return log.is_full ? log.waited_ms : min_u64(excess_ms, log.lag_ms);
 }

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raft/raft.h"
+
 /* The shortest time between two transfers of leadership. */
 enum { SLOW_DISK_REST_MS = 5000 };
 
@@ -18,12 +20,29 @@ struct slow_disk_lag {
 uint64_t slow_disk_lag_ms(struct slow_disk_lag *lag, uint64_t persisted_index,
                           uint64_t commit_index, uint64_t now_ms);
 
+/* A follower's delay is remembered for one to two such periods. */
+enum { SLOW_DISK_PERIOD_MS = 30000 };
+
+/* All zero at first. */
+struct slow_disk_follower {
+    uint64_t id;
+    struct slow_disk_lag lag; /* behind the leader's last entry */
+    uint64_t period;
+    uint64_t longest_ms[2]; /* in that period and in the one before it */
+};
+
+/* The longest time that the fastest follower has recently taken to acknowledge an entry. Call it
+ * regularly, with the progress of the other voters. Those that are not replicating do not count. */
+uint64_t slow_disk_others_ms(struct slow_disk_follower followers[LIMIT_MEMBERS],
+                             const struct raft_progress *voters, uint32_t count,
+                             uint64_t last_index, uint64_t now_ms);
+
 struct slow_disk_log {
     uint64_t waited_ms;  /* of the oldest write that is not on disk yet */
     uint64_t lag_ms;     /* slow_disk_lag_ms */
     uint64_t timeout_ms; /* request-timeout */
     bool is_full;
-    bool protects_move; /* This shard is moving slots away under overload. */
+    uint64_t others_ms; /* slow_disk_others_ms */
 };
 
 /* Whether the Raft log gets priority over snapshots and merges. The other members commit at their
@@ -32,7 +51,8 @@ struct slow_disk_log {
  * the disk is too slow, and yielding would not help. */
 bool slow_disk_prefers_log(struct slow_disk_log log);
 
-/* The part of the wait that counts against slow-disk-ms. */
+/* The part of the wait that counts against slow-disk-ms. Equal disks take turns to lag under
+ * overload, so others_ms does not count, up to request-timeout. */
 uint64_t slow_disk_counted_ms(struct slow_disk_log log);
 
 /* waited_ms: how long the oldest of what is not on disk yet has waited; limit_ms: slow-disk-ms, 0

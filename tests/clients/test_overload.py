@@ -5,12 +5,12 @@ import socket
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPConnection
 
 import pytest
 
-from lib.cluster import PATIENT, Cluster, eventually, wait_until
+from lib.cluster import PATIENT, Cluster, eventually, slot_of, wait_until
 from lib.resp import encode
 
 WRITERS, VALUE = 40, bytes(200_000)
@@ -79,6 +79,62 @@ def test_overload_does_not_keep_a_leader_whose_disk_lags(build, tmp_path):
             stop.set()
             for node in cluster.nodes:
                 (tmp_path / str(node.pid)).unlink()
+
+
+@contextmanager
+def overloaded_move(cluster):
+    """Yields the number of a move from shard 0, and the set of the replies that the writers get."""
+    stop, replies, tags = threading.Event(), set(), [cluster.key_in(0), cluster.key_in(1)]
+
+    def write(number):
+        with cluster.nodes[number // 2 % len(cluster.nodes)].client() as client:
+            while not stop.is_set():
+                replies.add(client("SET", f"{{{tags[number % 2]}}}{number % 20}", VALUE[:100_000]))
+
+    with ThreadPoolExecutor(120) as pool:
+        writers = [pool.submit(write, number) for number in range(120)]
+        try:
+            wait_until("the slot has data", lambda: cluster.running().ask("DBSIZE") == 20)
+            yield cluster.running().ask("QUORUM", "MOVE-SLOTS", slot_of(tags[0]), 1), replies
+        finally:
+            stop.set()
+        for writer in writers:
+            writer.result()
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(3, "a move needs several shards")
+@pytest.mark.parametrize("fault", ["2000", "HANG"])
+def test_neither_a_move_nor_one_slow_follower_keeps_a_slow_leader(build, tmp_path, fault):
+    cluster = Cluster(build, 2, [5, 1], [*PATIENT, "--request-timeout=200000"])
+    for node in cluster.nodes:
+        node.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so {build}/disk_rate_preload.so",
+                            "DISK_FAULTS": f"{tmp_path}/", "DISK_RATE": "3"}
+    with cluster, overloaded_move(cluster) as (move, _):
+        leader = cluster.leader()
+        follower = next(node for node in cluster.shards[0] if node is not leader)
+        wait_until("the source exports", lambda: "copying" in leader.info().get("shard_move", ""))
+        faults = {cluster.leader(1): "HANG", follower: fault, leader: fault}  # The move cannot end.
+        try:
+            for node, text in faults.items():
+                (tmp_path / str(node.pid)).write_text(text)
+            leader.ask("CONFIG", "SET", "slow-disk-ms", 1000)
+            leader.wait_for_log("(slow-disk-ms is 1000)")
+            assert f"move {move} of" not in leader.log().partition("(slow-disk-ms is")[0], "the move ended first"
+        finally:
+            for node in faults:
+                (tmp_path / str(node.pid)).unlink()
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(3, "a move needs several shards")
+def test_a_move_on_equally_slow_disks_fails_no_write(build):
+    cluster = Cluster(build, 2, 3, ["--request-timeout=2000", "--snapshot-log-bytes=4gb"])
+    for node in cluster.nodes:
+        node.environment = {"LD_PRELOAD": f"{build}/disk_rate_preload.so", "DISK_RATE": "1"}
+    with cluster, overloaded_move(cluster) as (move, replies):
+        assert cluster.await_move(move) == "done"
+    assert replies == {b"OK"}
 
 
 def fill_maxclients(node, stack, count):

@@ -30,7 +30,7 @@ UNIT_TEST(slow_disk, only_the_time_behind_the_other_members_counts)
 
 static struct slow_disk_log log_of(uint64_t waited_ms, uint64_t lag_ms, bool is_full)
 {
-    return (struct slow_disk_log){waited_ms, lag_ms, 5000, is_full, false};
+    return (struct slow_disk_log){waited_ms, lag_ms, 5000, is_full, 0};
 }
 
 UNIT_TEST(slow_disk, a_wait_counts_only_as_far_as_the_log_lags_unless_the_disk_is_full)
@@ -51,11 +51,34 @@ UNIT_TEST(slow_disk, snapshots_yield_only_while_that_helps_the_log_to_catch_up)
     CU_ASSERT_FALSE(slow_disk_prefers_log(log_of(3000, 3000, true)));
 }
 
-UNIT_TEST(slow_disk, a_move_under_overload_tolerates_a_lag_of_one_timeout)
+UNIT_TEST(slow_disk, the_recent_delay_of_the_others_does_not_count)
 {
-    struct slow_disk_log log = {
-        .waited_ms = 6000, .lag_ms = 5500, .timeout_ms = 5000, .protects_move = true};
+    struct slow_disk_log log = log_of(5500, 5300, false);
+    log.others_ms = 4700;
+    CU_ASSERT_EQUAL(slow_disk_counted_ms(log), 800);
+    CU_ASSERT_TRUE(slow_disk_prefers_log(log));
+    log.others_ms = 60000;
     CU_ASSERT_EQUAL(slow_disk_counted_ms(log), 500);
     log.is_full = true;
-    CU_ASSERT_EQUAL(slow_disk_counted_ms(log), 6000);
+    CU_ASSERT_EQUAL(slow_disk_counted_ms(log), 5500);
+}
+
+UNIT_TEST(slow_disk, every_follower_must_have_been_slow_recently)
+{
+    struct slow_disk_follower followers[LIMIT_MEMBERS] = {0};
+    struct raft_progress voters[] = {
+        {.id = 1, .state = RAFT_REPLICATE, .match_index = 4, .recently_active = true},
+        {.id = 2, .state = RAFT_REPLICATE, .match_index = 5, .recently_active = true},
+        {.id = 3, .state = RAFT_REPLICATE, .match_index = 6}}; /* This one is down. */
+    CU_ASSERT_EQUAL(slow_disk_others_ms(followers, voters, 3, 5, 1000), 0);
+    CU_ASSERT_EQUAL(slow_disk_others_ms(followers, voters, 3, 6, 4000), 0);
+    voters[0].match_index = 6;
+    CU_ASSERT_EQUAL(slow_disk_others_ms(followers, voters, 3, 6, 6000), 2000);
+    voters[1].match_index = 6;
+    CU_ASSERT_EQUAL(slow_disk_others_ms(followers, voters, 3, 6, 59999), 2000);
+    CU_ASSERT_EQUAL(slow_disk_others_ms(followers, voters, 3, 7, 60000), 0);
+    CU_ASSERT_EQUAL(slow_disk_others_ms(followers, voters, 3, 7, 61000), 1000);
+    /* A node that leads again has forgotten its earlier term. */
+    CU_ASSERT_EQUAL(slow_disk_others_ms(followers, voters, 0, 7, 62000), 0);
+    CU_ASSERT_EQUAL(slow_disk_others_ms(followers, voters, 3, 7, 63000), 0);
 }
