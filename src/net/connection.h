@@ -93,7 +93,8 @@ struct intake_entry {
     uint64_t charge;
     uint64_t begun_ms;
     uint64_t progress_ms;
-    bool is_no_evict; /* The connection is never closed for memory. The protocol sets this. */
+    uint32_t slow_reviews; /* consecutive reviews at which it was not about to finish */
+    bool is_no_evict;      /* The connection is never closed for memory. The protocol sets this. */
 };
 
 /* The protocol reads the first part, and writes none of it; of the others only rest and

@@ -29,6 +29,9 @@ enum {
     READ_BYTES_MIN = 16 * 1024,
     REVIEW_MS = 100,
     LOOKAHEAD_REVIEWS = 64,
+    /* A sender is slow if SLOW_REVIEWS in a row expect it to need more than FINISH_REVIEWS. */
+    SLOW_REVIEWS = 3,
+    FINISH_REVIEWS = 16,
     PAUSED_MS = 1000,
     RECENT_PAUSE_MS = 10 * 1000,
     TRICKLE_PART = 4096, /* Progress means recent_bytes >= held_bytes / TRICKLE_PART. */
@@ -73,7 +76,7 @@ static bool may_be_favored(const struct connection *connection)
     if (transport->intake.awaits_memory) {
         return connection->intake.size <= transport->intake.free_bytes / FREE_PART;
     }
-    return transport->intake.lacking_bytes == 0 ||
+    return (transport->intake.lacking_bytes == 0 && transport->intake.recent_pauses > 0) ||
            connection->intake.size <= find_budget(transport) / SMALL_PART;
 }
 
@@ -253,6 +256,17 @@ bool intake_is_crowded(const struct connection *connection)
 
 /* ---- The turn ---- */
 
+static void review_speed(struct intake *intake, struct intake_entry *entry, uint64_t now_ms)
+{
+    entry->recent_bytes /= 2;
+    if (entry->held_bytes + FINISH_REVIEWS * entry->recent_bytes >= entry->size) {
+        entry->slow_reviews = 0;
+    } else if (++entry->slow_reviews >= SLOW_REVIEWS && !intake->awaits_memory) {
+        intake->favors_until_ms = now_ms + RECENT_PAUSE_MS;
+        intake->favored = intake->favored == entry ? NULL : intake->favored;
+    }
+}
+
 /* Lowers the charges of senders that have slowed down, and finds those that have paused. */
 static void review_charges(struct intake *intake, uint64_t now_ms)
 {
@@ -260,7 +274,7 @@ static void review_charges(struct intake *intake, uint64_t now_ms)
         struct connection *connection = connection_at(link);
         struct intake_entry *entry = &connection->intake;
         link = link->next;
-        entry->recent_bytes /= 2;
+        review_speed(intake, entry, now_ms);
         update_charge(connection);
         if (now_ms - entry->progress_ms >= PAUSED_MS) {
             move_request(connection, INTAKE_PAUSED, &intake->paused);
@@ -347,8 +361,16 @@ static void admit(struct connection *connection)
     connection_want_input(connection, true);
 }
 
-/* Senders often pause together, so the queue may be full of them. New requests pass it one by one.
- */
+static bool is_promising(const struct connection *connection, uint64_t now_ms)
+{
+    const struct intake_entry *entry = &connection->intake;
+    return (connection->transport->intake.awaits_memory ||
+            (now_ms - entry->begun_ms < RECENT_PAUSE_MS && entry->slow_reviews < SLOW_REVIEWS)) &&
+           may_be_favored(connection);
+}
+
+/* If senders pause or are slow, the queue may be full of others like them. New requests then pass
+ * it one by one. */
 static void favor_newest(struct transport *transport, bool searches)
 {
     struct intake *intake = &transport->intake;
@@ -357,16 +379,17 @@ static void favor_newest(struct transport *transport, bool searches)
         list_is_empty(&intake->queued) || find_budget(transport) == 0) {
         return;
     }
-    struct connection *newest = connection_at(intake->queued.previous);
+    struct connection *newest = NULL;
     /* The newest request is not the last one if it has returned to the queue. */
-    for (struct list *link = intake->queued.next; searches && link != &intake->queued;
-         link = link->next) {
-        if (connection_at(link)->intake.begun_ms > newest->intake.begun_ms) {
-            newest = connection_at(link);
+    for (struct list *link = searches ? intake->queued.next : intake->queued.previous;
+         link != &intake->queued; link = link->next) {
+        struct connection *connection = connection_at(link);
+        if ((newest == NULL || connection->intake.begun_ms >= newest->intake.begun_ms) &&
+            is_promising(connection, now_ms)) {
+            newest = connection;
         }
     }
-    if ((now_ms - newest->intake.begun_ms < RECENT_PAUSE_MS || intake->awaits_memory) &&
-        may_be_favored(newest)) {
+    if (newest != NULL) {
         admit(newest);
         intake->favored = &newest->intake;
     }

@@ -156,6 +156,27 @@ UNIT_TEST(connection_intake, a_sender_that_pauses_or_trickles_blocks_nobody)
     }
 }
 
+UNIT_TEST(connection_intake, a_new_request_passes_a_queue_of_slow_senders)
+{
+    begin();
+    for (int step = 1; step <= 300; step++) {
+        for (int i = 1; i < SENDERS; i++) {
+            if (!is_queued(i)) {
+                const uint64_t held_bytes = senders[i].intake.held_bytes;
+                (void)intake_admits(&senders[i], held_bytes + (step == 1 ? 100u : 2u) * KB, 2 * MB);
+            }
+        }
+        if (step % 20 == 10) {
+            (void)intake_admits(&senders[0], 16 * KB, 100 * KB);
+        } else if (step % 20 == 0) {
+            CU_ASSERT_FALSE(is_queued(0));
+            intake_end(&senders[0]);
+        }
+        pass_time(STEP_MS);
+    }
+    end();
+}
+
 UNIT_TEST(connection_intake, a_queue_of_paused_senders_drains_in_a_few_rounds)
 {
     begin();
