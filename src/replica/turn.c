@@ -338,6 +338,15 @@ bool turn_work_on_log(struct replica *replica, bool (*job)(struct replica *repli
     return has_more;
 }
 
+static bool apply_and_measure(struct replica *replica)
+{
+    const uint64_t applied_index = replica->applied_index;
+    throttle_begin_apply(replica);
+    const bool has_more = turn_work_on_log(replica, answer_and_apply);
+    throttle_end_apply(replica, replica->applied_index > applied_index);
+    return has_more;
+}
+
 static bool end_for_audience(struct replica *replica)
 {
     bool has_more = !replica_is_paused(replica) && calls_answer_reads(replica);
@@ -384,7 +393,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     /* A read whose index was applied before sees nothing of what was committed since. */
     complete_reads(replica);
     /* Applying frees batches, and messages to forward borrow from them: so it comes first. */
-    bool has_more = turn_work_on_log(replica, answer_and_apply);
+    bool has_more = apply_and_measure(replica);
     currency_turn(replica);
     lag_turn(replica);
     memory_guard_turn(replica);

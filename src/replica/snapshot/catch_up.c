@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "replica/members/lag.h"
+#include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/round_trips.h"
@@ -14,6 +15,9 @@ enum {
      * equally fast disk reaches 133 if the leader rests between flushes, and 100 otherwise. */
     GAINING_PERCENT = 110,
     FOLLOWING_PERCENT = 97,
+    APPLY_TRIAL_MS = 10 * 1000,
+    ABSENCE_MS_MAX = 60 * 1000,
+    LAG_ERROR_MS = 500,        /* Members measure their lag at this interval. */
     OFFER_MS = 1000,           /* An idle member accepts a snapshot within this time. */
     TRANSFER_MS_MIN = 5000,    /* The rate assumes that a transfer takes at least this long. */
     SLOW_START_MS = 10 * 1000, /* A replay begins while the member frees its old state. */
@@ -67,6 +71,58 @@ static bool wants_rests(const struct replica *replica, struct log_hold *hold, bo
     state->stored_bytes = hold->after.bytes;
     return lags && state->gets_rests && state->trial.at_ms != 0 &&
            replica->now_ms < state->trial.at_ms + 2 * TRIAL_MS;
+}
+
+/* An equal member keeps its lag until it reaches the entries that were written with rests, and then
+ * gains a third of a second each second. The margin allows for its merges. */
+static bool is_gaining(const struct apply_trial *trial, uint64_t lag_ms, uint64_t elapsed_ms)
+{
+    return lag_ms + elapsed_ms * (GAINING_PERCENT - 100) / 100 <= trial->lag_ms * 3 / 2 + TRIAL_MS;
+}
+
+static void run_apply_trial(struct apply_trial *trial, uint64_t lag_ms, uint64_t now_ms)
+{
+    const uint64_t elapsed_ms = now_ms - trial->begun_ms;
+    if (trial->begun_ms == 0) {
+        /* A member that has restarted reports only the lag since its start. */
+        if (trial->in_step_ms != 0 && !trial->needs_proof) {
+            lag_ms = max_u64(lag_ms, min_u64(now_ms - trial->in_step_ms, ABSENCE_MS_MAX));
+        }
+    } else if (!trial->needs_proof) {
+        trial->rested_ms = now_ms;
+        if (is_gaining(trial, lag_ms, elapsed_ms)) {
+            return;
+        }
+        trial->needs_proof = true;
+    } else if (now_ms > trial->rested_ms + lag_ms) { /* It is applying the full load. */
+        if (elapsed_ms < max_u64(APPLY_TRIAL_MS, trial->lag_ms / 2)) {
+            return;
+        }
+        trial->needs_proof =
+            lag_ms > trial->lag_ms + LAG_ERROR_MS + elapsed_ms * (100 - FOLLOWING_PERCENT) / 100;
+    }
+    trial->begun_ms = now_ms;
+    trial->lag_ms = lag_ms;
+}
+
+static bool wants_work_rests(const struct replica *replica, struct log_hold *hold)
+{
+    struct apply_trial *trial = &hold->apply_trial;
+    const struct peer_node_info *info = replica_peer_info(replica, hold->member);
+    if (!hold->is_heard || info == NULL) {
+        *trial =
+            (struct apply_trial){.in_step_ms = trial->in_step_ms, .absent_ms = replica->now_ms};
+    } else if (hold->stage == HOLD_NONE || hold->stage == HOLD_TRANSFER) {
+        *trial =
+            (struct apply_trial){.in_step_ms = replica->now_ms, .needs_proof = trial->needs_proof};
+    } else if (info->is_behind || (trial->begun_ms != 0 && info->lag_ms > 2 * LAG_ERROR_MS)) {
+        run_apply_trial(trial, info->lag_ms, replica->now_ms);
+        return !trial->needs_proof;
+    } else if (replica->now_ms >= trial->absent_ms + TRIAL_MS) {
+        /* A member that falls behind without an absence is probably too slow. */
+        *trial = (struct apply_trial){.in_step_ms = replica->now_ms, .needs_proof = true};
+    }
+    return false;
 }
 
 /* ---- The rate limit ---- */
@@ -148,6 +204,7 @@ static void review(const struct replica *replica, struct log_hold *hold, struct 
     limit_rate(replica, hold, pace);
     state->wants_newer_copy = wants_newer_copy(replica, hold);
     pace->wants_rests |= wants_rests(replica, hold, lags);
+    pace->wants_work_rests |= wants_work_rests(replica, hold);
     if (lags || hold->stage != HOLD_FOLLOWING) {
         state->lagged_ms = replica->now_ms;
     }

@@ -1,10 +1,14 @@
 /* catch_up.h -- private: decides when a leader slows writes down so that a member can catch up.
  *
- * A member that could follow the load can still stay behind for two reasons:
+ * A member that could follow the load can still stay behind for three reasons:
  *
  *   - A bulk load keeps an equally fast disk busy, so the member never gains. The leader then rests
  *     between flushes. If the member does not gain from that, the rests end. They resume only after
  *     the member has kept up with the full load.
+ *
+ *   - The member stores the log in time, but applying it keeps an equal CPU or disk busy. The
+ * leader then rests from applying and saving, on the same conditions. An entry's size does not show
+ *     that work, so the member's lag decides whether it gains.
  *
  *   - The log outgrows its budget during a snapshot transfer (log_retention.h). The leader then
  *     limits the write rate during the next transfer, and until the replay has freed most of the

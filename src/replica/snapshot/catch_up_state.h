@@ -5,11 +5,24 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* A leader rests for the time that it has worked, divided by this. */
+enum { CATCH_UP_REST_DIVISOR = 3 };
+
 /* Two counters at one time: the bytes that a member has received, and those of the whole log. */
 struct catch_up_mark {
     uint64_t at_ms; /* 0: there is no mark */
     uint64_t member_bytes;
     uint64_t log_bytes;
+};
+
+/* The measurement of how fast a member applies the log. */
+struct apply_trial {
+    uint64_t in_step_ms; /* when the member last kept up, or waited for a snapshot */
+    uint64_t absent_ms;  /* when it was last out of contact */
+    uint64_t begun_ms;   /* 0: no trial is running */
+    uint64_t lag_ms;     /* at that time */
+    uint64_t rested_ms;  /* when the leader last rested for it */
+    bool needs_proof;    /* It gets rests only after it has kept up with the full load. */
 };
 
 /* What a leader has learned about one member. Zeroed memory is valid. */
@@ -33,8 +46,9 @@ struct catch_up {
 
 /* How writes should be slowed. All zero: not at all. */
 struct catch_up_pace {
-    uint64_t write_rate; /* in bytes a second */
-    bool wants_rests;
+    uint64_t write_rate;   /* in bytes a second */
+    bool wants_rests;      /* between log flushes */
+    bool wants_work_rests; /* from applying entries and saving snapshots */
 };
 
 #endif

@@ -195,6 +195,7 @@ static void follow_leader(const struct replica *replica, struct log_hold *hold)
     const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
     hold->is_heard = false;
     hold->catch_up = (struct catch_up){0};
+    hold->apply_trial = (struct apply_trial){0};
     if (replica->status.leader == RAFT_ID_NONE || leader == NULL) {
         return;
     }

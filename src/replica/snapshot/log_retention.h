@@ -46,6 +46,7 @@ struct log_hold {
     uint64_t transfer_ms;  /* when the transfer began */
     uint64_t replay_bytes; /* its lag when the replay began, or so far in a transfer */
     uint64_t budget_bytes; /* at the last review */
+    struct apply_trial apply_trial;
     struct catch_up catch_up;
 };
 

@@ -94,6 +94,8 @@ struct snapshot_save {
     uint64_t leaving_bytes; /* of the removed keys that it holds until its end */
     uint64_t backlog_bytes; /* told this turn: rows put and not written */
     bool is_held_back;      /* by that, or by the pace */
+    uint64_t written_ms;    /* when it last had rows to write */
+    uint64_t rest_ms;       /* how long it then waits for a lagging member (catch_up.h) */
 
     /* The newest durable one; index 0: there is none. */
     uint64_t index;

@@ -49,6 +49,7 @@ enum {
     RETRY_MS_MAX = 60 * 1000,
     COLD_RETRY_MS_MAX = 4000,
     LOW_TRAILING_DIVISOR = 8,
+    HELD_REST_DIVISOR = 8, /* of request-timeout */
 };
 
 /* ---- The log behind the state ---- */
@@ -272,6 +273,19 @@ static bool is_ahead_of_pace(const struct replica *replica)
            save->steps * save->pace_ms > elapsed_ms * save->steps_expected;
 }
 
+/* The rest that the previous snapshot has earned, less the idle time since its end. */
+static uint64_t find_rest_ms(const struct replica *replica)
+{
+    const struct snapshot_save *save = replica->save;
+    if (!save->retention.pace.wants_work_rests || save->took_ms < 0 ||
+        replica->self_info.is_disk_low) {
+        return 0;
+    }
+    const uint64_t took_ms = (uint64_t)save->took_ms;
+    return minus_u64(minus_u64(took_ms, save->rest_ms) / CATCH_UP_REST_DIVISOR,
+                     minus_u64(replica->now_ms, save->saved_ms + took_ms));
+}
+
 static void begin(struct replica *replica)
 {
     struct snapshot_save *save = replica->save;
@@ -287,6 +301,7 @@ static void begin(struct replica *replica)
     save->meta.gone_percent = schedule_shrunk_percent(&save->schedule, save->begun_data_bytes);
     save->meta.data_bytes = save->begun_data_bytes;
     set_pace(replica);
+    save->rest_ms = find_rest_ms(replica);
     schedule_note_begun(&save->schedule);
     if (save->is_wanted) { /* an operator may have asked every member */
         schedule_anchor(&save->schedule, point_at(replica, replica->applied_index));
@@ -347,6 +362,25 @@ static void encode_some(struct replica *replica)
     } while (has_piled_up(replica) && bytes < AHEAD_TURN_BYTES);
 }
 
+/* The rest comes before the commit, because only a running snapshot holds writes back. */
+static bool has_rested(struct replica *replica)
+{
+    struct snapshot_save *save = replica->save;
+    if (save->backlog_bytes > 0) {
+        save->written_ms = replica->now_ms;
+    }
+    const uint64_t rested_ms = replica->now_ms - save->written_ms;
+    /* The previous snapshot may have taken far longer than this one. */
+    if (rested_ms > save->written_ms - save->begun_ms || !save->retention.pace.wants_work_rests) {
+        save->rest_ms = min_u64(save->rest_ms, rested_ms);
+    }
+    if (cold_limit_holds_apply(replica)) { /* Reads and small writes are waiting too. */
+        const uint64_t limit_ms = replica->options.request_timeout_ms / HELD_REST_DIVISOR;
+        save->rest_ms = min_u64(save->rest_ms, max_u64(rested_ms, limit_ms));
+    }
+    return rested_ms >= save->rest_ms;
+}
+
 static void commit(struct replica *replica)
 {
     struct snapshot_save *save = replica->save;
@@ -378,8 +412,9 @@ bool snapshot_save_turn(struct replica *replica, bool may_begin)
     }
     if (save->phase == SAVE_ENCODING) {
         encode_some(replica);
+        save->written_ms = replica->now_ms;
     }
-    if (save->phase == SAVE_ENCODED) {
+    if (save->phase == SAVE_ENCODED && has_rested(replica)) {
         commit(replica);
     }
     save->backlog_bytes = 0;
@@ -389,7 +424,7 @@ bool snapshot_save_turn(struct replica *replica, bool may_begin)
 uint64_t snapshot_save_deadline_ms(const struct replica *replica)
 {
     const struct snapshot_save *save = replica->save;
-    if (save->phase == SAVE_ENCODING) {
+    if (save->phase == SAVE_ENCODING || (save->phase == SAVE_ENCODED && save->rest_ms > 0)) {
         return replica->now_ms + BACKLOG_POLL_MS;
     }
     uint64_t shrunk_at_ms =

@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
 
@@ -15,7 +16,7 @@ enum {
     IN_STEP_ENTRIES = 256,
     BULK_BYTES_MIN = 64 * 1024, /* Pauses for a snapshot shrink the write windows to about this. */
     SAVE_REST_FACTOR = 2,
-    LAG_REST_DIVISOR = 3,
+    APPLY_REST_US_MIN = 10 * 1000, /* Entries that are in flight would fill a shorter rest. */
 };
 
 static bool is_follower_behind(const struct replica *replica)
@@ -55,7 +56,8 @@ uint64_t throttle_deadline_ms(const struct replica *replica)
 {
     const struct throttle *throttle = replica->throttle;
     const struct catch_up_pace *pace = &replica->save->retention.pace;
-    const bool is_spacing = throttle->is_on || pace->write_rate != 0 || pace->wants_rests;
+    const bool is_spacing =
+        throttle->is_on || pace->write_rate != 0 || pace->wants_rests || pace->wants_work_rests;
     const uint64_t next_ms =
         max_u64(is_spacing ? throttle->next_us / 1000 : 0,
                 throttle->cut_ms + share_of_wait(throttle, throttle->move_wait_ms));
@@ -119,11 +121,46 @@ void throttle_note_flush(struct replica *replica, uint64_t took_us)
         return;
     }
     const uint64_t rest_us =
-        throttle->is_on ? SAVE_REST_FACTOR * took_us : took_us / LAG_REST_DIVISOR;
+        throttle->is_on ? SAVE_REST_FACTOR * took_us : took_us / CATCH_UP_REST_DIVISOR;
     const uint64_t now_us = replica->now_ms * 1000;
     const uint64_t until_us = now_us + min_u64(rest_us, timeout_us(replica) / TIMEOUT_DIVISOR);
     if (throttle->is_on) {
         throttle->delayed_us += minus_u64(until_us, max_u64(throttle->next_us, now_us));
     }
     throttle->next_us = max_u64(throttle->next_us, until_us);
+}
+
+static void count_apply_time(struct replica *replica, bool was_busy)
+{
+    struct throttle *throttle = replica->throttle;
+    if (!replica->save->retention.pace.wants_work_rests) {
+        throttle->applied_us = throttle->apply_rest_us = 0;
+        return;
+    }
+    const uint64_t now_us = replica_monotonic_us(replica);
+    const uint64_t elapsed_us =
+        throttle->applied_us == 0 ? 0 : minus_u64(now_us, throttle->applied_us);
+    throttle->applied_us = now_us;
+    throttle->apply_rest_us =
+        was_busy ? min_u64(throttle->apply_rest_us + elapsed_us / CATCH_UP_REST_DIVISOR,
+                           timeout_us(replica) / TIMEOUT_DIVISOR)
+                 : minus_u64(throttle->apply_rest_us, elapsed_us);
+}
+
+void throttle_begin_apply(struct replica *replica)
+{
+    count_apply_time(replica, replica->throttle->is_applying);
+}
+
+void throttle_end_apply(struct replica *replica, bool has_advanced)
+{
+    struct throttle *throttle = replica->throttle;
+    count_apply_time(replica, true);
+    /* A wait for a snapshot does not count, because the snapshot takes its own rest. */
+    throttle->is_applying =
+        replica->applied_index < replica->commit_index && !cold_limit_holds_apply(replica);
+    if (has_advanced && throttle->apply_rest_us >= APPLY_REST_US_MIN) {
+        throttle->next_us =
+            max_u64(throttle->next_us, throttle->applied_us + throttle->apply_rest_us);
+    }
 }

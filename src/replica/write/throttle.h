@@ -26,6 +26,10 @@ struct throttle {
     uint64_t move_wait_ms;
     uint64_t next_us;    /* when the next entry may be cut */
     uint64_t delayed_us; /* the total delay for saves since the start */
+
+    uint64_t applied_us;    /* when the last turn stopped applying; 0: no rests are wanted */
+    uint64_t apply_rest_us; /* the idle time that is still due for applied entries */
+    bool is_applying;       /* The last turn has left committed entries. */
 };
 
 /* Once a turn, behind the save's own. */
@@ -44,6 +48,11 @@ void throttle_note_cut(struct replica *replica, uint64_t bytes);
  * While a save is behind, the delay is twice that duration, because a fixed rate would not limit
  * a slow disk. For a lagging member, it is a third, so that an equally fast disk can catch up. */
 void throttle_note_flush(struct replica *replica, uint64_t took_us);
+
+/* Call these around each turn's applying. For a lagging member, they delay entries so that the
+ * leader spends at most three quarters of its time on executing them and reading their values. */
+void throttle_begin_apply(struct replica *replica);
+void throttle_end_apply(struct replica *replica, bool has_advanced);
 
 /* UINT64_MAX: nothing is held. */
 uint64_t throttle_deadline_ms(const struct replica *replica);

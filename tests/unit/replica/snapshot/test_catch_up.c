@@ -1,4 +1,6 @@
 /* test_catch_up.c -- a bulk load yields to a member that can catch up, and to no other. */
+#include <stdio.h>
+
 #include "base/min_max.h"
 #include "lib/unit.h"
 #include "replica/members/lag.h"
@@ -154,4 +156,93 @@ UNIT_TEST(replica_catch_up, a_pipeline_through_a_follower_leaves_the_space_for_a
     lab_client_open(&client, &lab.nodes[3 - leader->number - member->number],
                     &(struct lab_client_hooks){.on_reply = count_reply});
     expect_long_transfer();
+}
+
+/* ---- Loads that are light for the log ---- */
+
+enum resource { STATE_FILES, COLD_READS, RESOURCES };
+enum { COLD_KEYS = 200, COLD_DEPTH = 4, WORK_MS = 15 };
+
+static void set_speed(struct lab_node *node, enum resource resource, uint64_t percent)
+{
+    node->state.bytes_per_ms = resource == STATE_FILES ? percent : 0;
+    node->rows.delay_ms = resource == COLD_READS ? WORK_MS * 100 / percent : 0;
+}
+
+static void count_length(struct lab_client *from, struct slice reply)
+{
+    (void)from;
+    CU_ASSERT_EQUAL(reply.bytes[0], ':');
+    pending_count--;
+}
+
+/* Changes one byte of each value in turn, and returns the number of writes. The keys are
+ * undeclared, so that a member cannot gain by reading ahead. */
+static uint64_t run_changes(uint64_t ms)
+{
+    static uint64_t count;
+    const uint64_t before = count;
+    for (const uint64_t end_ms = lab.now_ms + ms; lab.now_ms < end_ms; lab_run_for(&lab, 1)) {
+        for (; pending_count < COLD_DEPTH; pending_count++) {
+            char words[80];
+            (void)snprintf(words, sizeof(words),
+                           "EVAL return(redis.call(ARGV[1],ARGV[2],1999,0)) 0 SETRANGE k%d",
+                           (int)(count++ % COLD_KEYS));
+            lab_client_say(&client, words);
+        }
+    }
+    return count - before;
+}
+
+/* Stops the member for 10 s, and returns the number of writes in that time. */
+static uint64_t miss_changes(enum resource resource, uint64_t member_percent)
+{
+    open_load(3, NULL);
+    lab_client_deinit(&client);
+    client = (struct lab_client){0};
+    lab_client_open(&client, leader, &(struct lab_client_hooks){.on_reply = count_length});
+    for (uint32_t i = 0; i < lab.nodes_count; i++) {
+        lab.nodes[i].replica->options.memory.value_bytes_max = 100000;
+        set_speed(&lab.nodes[i], resource, 100);
+    }
+    (void)run_changes(5000);
+    lab_crash(member);
+    const uint64_t count = run_changes(10000);
+    member->rows.value_bytes_max = leader->replica->options.memory.value_bytes_max;
+    snapshot_lab_start(member);
+    set_speed(member, resource, member_percent);
+    return count;
+}
+
+static void expect_changes_applied(uint64_t ms)
+{
+    const uint64_t end_ms = lab.now_ms + ms;
+    while (lag_report(member->replica).is_behind && lab.now_ms < end_ms) {
+        (void)run_changes(100);
+    }
+    CU_ASSERT_FALSE(lag_report(member->replica).is_behind);
+    snapshot_lab_close_with(&lab, &client);
+}
+
+UNIT_TEST(replica_catch_up, an_equal_voter_gains_whichever_resource_limits_the_load)
+{
+    for (enum resource resource = 0; resource < RESOURCES; resource++) {
+        const uint64_t full_count = miss_changes(resource, 100);
+        const uint64_t count = run_changes(10000);
+        CU_ASSERT(count >= full_count * 7 / 10);
+        expect_changes_applied(40000);
+    }
+}
+
+UNIT_TEST(replica_catch_up, a_voter_that_applies_too_slowly_does_not_set_the_pace)
+{
+    for (enum resource resource = 0; resource < RESOURCES; resource++) {
+        const uint64_t full_count = miss_changes(resource, 60);
+        (void)run_changes(40000);
+        const uint64_t count = run_changes(10000);
+        CU_ASSERT(count >= full_count * 9 / 10);
+        /* Once is enough to show that the rests resume for a member that has become as fast. */
+        set_speed(member, resource, resource == STATE_FILES ? 100 : 1000);
+        expect_changes_applied(200000);
+    }
 }
