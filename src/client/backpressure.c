@@ -38,6 +38,8 @@ void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, u
     struct executor *executor = ticket->session->executor;
     if (bytes <= BACKPRESSURE_EXEMPT_BYTES) {
         ticket->rank = EXEMPT_RANK;
+    } else if (ticket->has_lost_turn) {
+        ticket->rank = EXEMPT_RANK + 1;
     } else if (!ticket->is_granted || ticket->rank == EXEMPT_RANK) {
         ticket->rank = queue->served_rank + min_u64(bytes, RANKED_BYTES_MAX);
     }
@@ -79,7 +81,7 @@ void backpressure_leave(struct write_ticket *ticket)
         executor->backpressure.waited_ms += executor_now_ms(executor) - ticket->since_ms;
     }
     list_remove(&ticket->link);
-    ticket->is_waiting = ticket->is_granted = ticket->is_overdue = false;
+    ticket->is_waiting = ticket->is_granted = ticket->is_overdue = ticket->has_lost_turn = false;
 }
 
 void backpressure_grant_ticket(struct write_ticket *ticket)

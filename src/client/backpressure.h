@@ -34,6 +34,8 @@ struct write_ticket {
     struct write_queue *queue; /* in which it waits or last waited */
     bool is_waiting;
     bool is_granted;     /* Its turn has come, and it has not used it yet. */
+    bool has_lost_turn;  /* Its slot has moved, so it rejoins at the front. Otherwise it could
+                            starve. */
     bool is_overdue;     /* It has left the queue because nothing committed for request-timeout. */
     uint64_t bytes;      /* the size of its turn; direct writes use it up as credit */
     uint64_t held_bytes; /* the memory that its waiting writes take */

@@ -189,6 +189,7 @@ bool forward_window_charge(const struct run *run)
         forwarding->tries.has_left_window || (expected_shards & ~charge->shards) != 0;
     forwarding->tries.has_left_window = false;
     if (has_lost_turn && !is_window_free(charge->of)) {
+        forwarding->ticket.has_lost_turn = true;
         wait_before_next_try(run);
         return false;
     }

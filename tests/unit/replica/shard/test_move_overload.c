@@ -134,6 +134,28 @@ UNIT_TEST(move_overload, commits_that_take_most_of_the_timeout_fail_no_write)
     shard_lab_close();
 }
 
+UNIT_TEST(move_overload, repeated_moves_starve_no_writer_of_their_slot)
+{
+    open_load((struct overload){1, "SET", "bcfcfcf", 100000, 60, RATE});
+    for (uint32_t i = 0; i < 60; i++) { /* Each move takes less time than a wait in the queue. */
+        char words[32];
+        (void)snprintf(words, sizeof(words), "DEL {b}%u", i);
+        lab_client_say(shard_lab_client(0), words);
+    }
+    load.shape.keys_count = 1;
+    for (uint32_t i = 0; i < 10; i++) {
+        lab_client_say(shard_lab_client(0), i % 2 == 0 ? "QUORUM MOVE-SLOTS " SHARD_LAB_SLOT_B " 1"
+                                                       : "QUORUM MOVE-SLOTS " SHARD_LAB_SLOT_B
+                                                         " 0");
+        run_load(2500);
+    }
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        CU_ASSERT(load.clients[i].replies_count >= 3);
+    }
+    end_load();
+    shard_lab_close();
+}
+
 UNIT_TEST(move_overload, both_shards_are_saturated)
 {
     expect_move((struct overload){1, "SET", "bcfc", 100000, 60, RATE}, 8);
