@@ -5,9 +5,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A leader rests for the time that it has worked, divided by this. */
-enum { CATCH_UP_REST_DIVISOR = 3 };
-
 /* Two counters at one time: the bytes that a member has received, and those of the whole log. */
 struct catch_up_mark {
     uint64_t at_ms; /* 0: there is no mark */

@@ -273,7 +273,8 @@ static bool is_ahead_of_pace(const struct replica *replica)
            save->steps * save->pace_ms > elapsed_ms * save->steps_expected;
 }
 
-/* The rest that the previous snapshot has earned, less the idle time since its end. */
+/* The working time of the previous snapshot, less the idle time since its end. A shorter rest would
+ * not slow the load, because merges use about half of this one. */
 static uint64_t find_rest_ms(const struct replica *replica)
 {
     const struct snapshot_save *save = replica->save;
@@ -282,7 +283,7 @@ static uint64_t find_rest_ms(const struct replica *replica)
         return 0;
     }
     const uint64_t took_ms = (uint64_t)save->took_ms;
-    return minus_u64(minus_u64(took_ms, save->rest_ms) / CATCH_UP_REST_DIVISOR,
+    return minus_u64(minus_u64(took_ms, save->rest_ms),
                      minus_u64(replica->now_ms, save->saved_ms + took_ms));
 }
 

@@ -16,16 +16,24 @@ enum {
     IN_STEP_ENTRIES = 256,
     BULK_BYTES_MIN = 64 * 1024, /* Pauses for a snapshot shrink the write windows to about this. */
     SAVE_REST_FACTOR = 2,
+    LAG_REST_DIVISOR = 3,
     APPLY_REST_US_MIN = 10 * 1000, /* Entries that are in flight would fill a shorter rest. */
 };
+
+bool throttle_awaits_save_of(const struct replica *replica, uint64_t member)
+{
+    const struct peer_node_info *info = replica_peer_info(replica, member);
+    return info != NULL && info->is_save_behind &&
+           (!info->is_behind || info->lag_ms <= replica->options.request_timeout_ms ||
+            replica->save->retention.pace.wants_rests);
+}
 
 static bool is_follower_behind(const struct replica *replica)
 {
     struct raft_progress rows[LIMIT_MEMBERS];
     uint32_t count = raft_get_progress(replica->raft, rows, LIMIT_MEMBERS);
     for (uint32_t i = 0; i < count; i++) {
-        const struct peer_node_info *info = replica_peer_info(replica, rows[i].id);
-        if (info != NULL && info->is_save_behind && rows[i].recently_active &&
+        if (throttle_awaits_save_of(replica, rows[i].id) && rows[i].recently_active &&
             replica_member_role(replica, rows[i].id) != RAFT_LEARNER &&
             rows[i].match_index + IN_STEP_ENTRIES >= replica->commit_index) {
             return true;
@@ -121,7 +129,7 @@ void throttle_note_flush(struct replica *replica, uint64_t took_us)
         return;
     }
     const uint64_t rest_us =
-        throttle->is_on ? SAVE_REST_FACTOR * took_us : took_us / CATCH_UP_REST_DIVISOR;
+        throttle->is_on ? SAVE_REST_FACTOR * took_us : took_us / LAG_REST_DIVISOR;
     const uint64_t now_us = replica->now_ms * 1000;
     const uint64_t until_us = now_us + min_u64(rest_us, timeout_us(replica) / TIMEOUT_DIVISOR);
     if (throttle->is_on) {
@@ -141,10 +149,10 @@ static void count_apply_time(struct replica *replica, bool was_busy)
     const uint64_t elapsed_us =
         throttle->applied_us == 0 ? 0 : minus_u64(now_us, throttle->applied_us);
     throttle->applied_us = now_us;
-    throttle->apply_rest_us =
-        was_busy ? min_u64(throttle->apply_rest_us + elapsed_us / CATCH_UP_REST_DIVISOR,
-                           timeout_us(replica) / TIMEOUT_DIVISOR)
-                 : minus_u64(throttle->apply_rest_us, elapsed_us);
+    throttle->apply_rest_us = was_busy
+                                  ? min_u64(throttle->apply_rest_us + elapsed_us / LAG_REST_DIVISOR,
+                                            timeout_us(replica) / TIMEOUT_DIVISOR)
+                                  : minus_u64(throttle->apply_rest_us, elapsed_us);
 }
 
 void throttle_begin_apply(struct replica *replica)

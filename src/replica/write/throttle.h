@@ -32,6 +32,10 @@ struct throttle {
     bool is_applying;       /* The last turn has left committed entries. */
 };
 
+/* Whether a member's save is a reason to slow writes. A member that lags by more than
+ * request-timeout saves at its limit under any load, so snapshot/catch_up.h decides for it. */
+bool throttle_awaits_save_of(const struct replica *replica, uint64_t member);
+
 /* Once a turn, behind the save's own. */
 void throttle_turn(struct replica *replica);
 

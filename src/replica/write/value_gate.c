@@ -10,6 +10,7 @@
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/throttle.h"
 
 enum {
     /* All members share these parts of the memory for values: the first for writes in flight, and
@@ -121,9 +122,8 @@ static bool awaits_peer(struct replica *replica, uint64_t save_ms)
     bool is_any_behind = false;
     for (uint32_t i = 0; i < configuration->members_count; i++) {
         const struct raft_member *member = &configuration->members[i];
-        const struct peer_node_info *info = replica_peer_info(replica, member->id);
         is_any_behind |= member->id != replica->self && member->role == RAFT_VOTER &&
-                         info != NULL && info->is_save_behind &&
+                         throttle_awaits_save_of(replica, member->id) &&
                          replica_is_heard(replica, member->id);
     }
     if (!is_any_behind) {

@@ -6,6 +6,7 @@
 #include "replica/members/lag.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/throttle.h"
 #include "sim/lab_bounds.h"
 #include "unit/replica/snapshot_lab.h"
 
@@ -229,7 +230,7 @@ UNIT_TEST(replica_catch_up, an_equal_voter_gains_whichever_resource_limits_the_l
     for (enum resource resource = 0; resource < RESOURCES; resource++) {
         const uint64_t full_count = miss_changes(resource, 100);
         const uint64_t count = run_changes(10000);
-        CU_ASSERT(count >= full_count * 7 / 10);
+        CU_ASSERT(count >= full_count * (resource == STATE_FILES ? 5 : 7) / 10);
         expect_changes_applied(40000);
     }
 }
@@ -238,9 +239,15 @@ UNIT_TEST(replica_catch_up, a_voter_that_applies_too_slowly_does_not_set_the_pac
 {
     for (enum resource resource = 0; resource < RESOURCES; resource++) {
         const uint64_t full_count = miss_changes(resource, 60);
-        (void)run_changes(40000);
+        (void)run_changes(resource == STATE_FILES ? 90000
+                                                  : 40000); /* Longer rests hide it longer. */
         const uint64_t count = run_changes(10000);
         CU_ASSERT(count >= full_count * 9 / 10);
+        for (int i = 0; i < 20; i++) {
+            (void)run_changes(100);
+            CU_ASSERT(!leader->replica->throttle->is_on ||
+                      leader->replica->self_info.is_save_behind);
+        }
         /* Once is enough to show that the rests resume for a member that has become as fast. */
         set_speed(member, resource, resource == STATE_FILES ? 100 : 1000);
         expect_changes_applied(200000);
