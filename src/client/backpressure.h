@@ -14,6 +14,7 @@
 
 #include "base/bottleneck.h"
 #include "base/list.h"
+#include "replica/write/gate_state.h"
 #include "replica/write/write_window.h"
 
 struct executor;
@@ -39,9 +40,9 @@ struct write_ticket {
     bool is_overdue;     /* It has left the queue because nothing committed for request-timeout. */
     uint64_t bytes;      /* the size of its turn; direct writes use it up as credit */
     uint64_t held_bytes; /* the memory that its waiting writes take */
-    uint64_t weight;     /* of its direct write, for replica/write/value_gate.h */
-    uint64_t rank;       /* served_rank when it joined, plus its turn's size; 0: exempt */
-    uint64_t since_ms;   /* when it began to wait, or was last found overdue */
+    struct gate_weight weight; /* of its direct write, for replica/write/value_gate.h */
+    uint64_t rank;             /* served_rank when it joined, plus its turn's size; 0: exempt */
+    uint64_t since_ms;         /* when it began to wait, or was last found overdue */
 };
 
 struct write_queue {

@@ -24,7 +24,7 @@ static uint64_t find_window_bytes(const struct replica *replica)
                    memory_guard_pending_bytes_max(replica) / 4 * 3);
 }
 
-static uint64_t weigh_write(const struct session *session, const struct admitted *write)
+static struct gate_weight weigh_write(const struct session *session, const struct admitted *write)
 {
     const struct replica *replica = session->executor->replica;
     return write->command->id == COMMAND_EXEC
@@ -41,7 +41,8 @@ static enum window_verdict check_ticket(struct session *session, const struct ad
     const uint64_t own_bytes =
         size_limit_count_bytes(session, write->command, write->arguments, write->arguments_count);
     ticket->weight = weigh_write(session, write);
-    const uint64_t bytes = max_u64(own_bytes, ticket->weight);
+    const uint64_t bytes =
+        max_u64(own_bytes, value_gate_count_bytes(executor->replica, ticket->weight));
     if (ticket->is_overdue && window->progress_ms < ticket->since_ms &&
         executor_now_ms(executor) < ticket->since_ms + SAME_PIPELINE_MS) {
         return WINDOW_TIMES_OUT;
@@ -53,6 +54,7 @@ static enum window_verdict check_ticket(struct session *session, const struct ad
     const bool is_exempt = (session->writes_count + 1) * bytes <= BACKPRESSURE_EXEMPT_BYTES;
     if (direct_has_room(executor->replica) &&
         (ticket->is_granted || has_room || has_credit || (is_exempt && !ticket->is_waiting)) &&
+        !value_gate_awaits_kind(executor->replica, ticket->weight) &&
         (is_exempt || value_gate_admits(executor->replica, GATE_CLIENTS, ticket->weight, 0))) {
         (void)value_gate_charge(executor->replica, GATE_CLIENTS, ticket->weight);
         backpressure_leave(ticket);
@@ -73,7 +75,7 @@ enum window_verdict direct_window_check(struct session *session, const struct ad
     const bool is_free =
         session->write_ticket.bytes == 0 && list_is_empty(&executor->write_queue.tickets) &&
         replica_write_window(executor->replica)->bytes < find_window_bytes(executor->replica) &&
-        direct_has_room(executor->replica) && !value_gate_is_on(executor->replica);
+        direct_has_room(executor->replica) && !value_gate_covers(executor->replica, write->command);
     return is_free ? WINDOW_ADMITS : check_ticket(session, write);
 }
 
@@ -88,7 +90,7 @@ static uint64_t count_promised_bytes(struct executor *executor, uint64_t *weight
             backpressure_leave(ticket); /* Something else holds its write, such as a pause. */
         } else {
             bytes += ticket->bytes;
-            *weight += ticket->weight;
+            *weight += value_gate_count_bytes(executor->replica, ticket->weight);
         }
     }
     return bytes;
@@ -127,13 +129,16 @@ bool direct_window_turn(struct executor *executor)
             backpressure_report(executor, false);
             break;
         }
+        if (value_gate_awaits_kind(replica, ticket->weight)) {
+            continue;
+        }
         if (!backpressure_is_exempt(ticket) &&
             !value_gate_admits(replica, GATE_CLIENTS, ticket->weight, weight)) {
             backpressure_report(executor, false);
             continue; /* Lighter writes may still pass. */
         }
         backpressure_grant_ticket(ticket);
-        weight += ticket->weight;
+        weight += value_gate_count_bytes(replica, ticket->weight);
         list_push_back(&executor->granted_tickets, &ticket->link);
         session_touch(ticket->session);
         promised += ticket->bytes;

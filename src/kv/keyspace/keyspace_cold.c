@@ -125,6 +125,7 @@ void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint6
         return;
     }
     cold->unsaved_bytes += bytes;
+    cold->traffic_bytes += bytes;
     cold->written_bytes += bytes;
     /* An entry's further writes count as loads, so that saved values make room for them at once. */
     if (cold->written_bytes > ORDINARY_ENTRY_BYTES && cold->loader != NULL) {
@@ -159,6 +160,11 @@ struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace)
     }
     figures.unsaved_bytes = min_u64(cold->unsaved_bytes + cold->saving_bytes, figures.loose_bytes);
     return figures;
+}
+
+uint64_t keyspace_traffic_bytes(const struct keyspace *keyspace)
+{
+    return keyspace->cold.traffic_bytes;
 }
 
 uint64_t keyspace_size_bytes(const struct keyspace *keyspace)
@@ -375,6 +381,7 @@ static __attribute__((noinline, cold)) void load(struct keyspace *keyspace, stru
 {
     const struct loader *loader = keyspace->cold.loader;
     const uint32_t number = find_database(keyspace, stub);
+    keyspace->cold.traffic_bytes += item_dropped_memory(stub);
     while (item_is_stub(stub) && keyspace->cold.allows_waits && loader->can_wait(loader->context)) {
         (void)keyspace_want(keyspace, number, stub, LOAD_FOR_LOG);
         loader->wait(loader->context);

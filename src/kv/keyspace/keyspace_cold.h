@@ -136,6 +136,10 @@ struct cold_figures {
 };
 struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace);
 
+/* A counter of the disk's work for commands: the values that they had to load while they ran, and
+ * those that they left for a snapshot. It differs between nodes. */
+uint64_t keyspace_traffic_bytes(const struct keyspace *keyspace);
+
 /* The memory that the data would take if it were all hot, raised by COLD_ROW_DIVISOR.
  * It never exceeds keyspace_data_bytes. Nodes differ a little in it, so no applied command
  * may depend on it. */

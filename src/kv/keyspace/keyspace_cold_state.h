@@ -25,6 +25,7 @@ struct cold_state {
     uint64_t saving_bytes;  /* changed before that, while it runs */
     uint64_t loaded_bytes;  /* since the last sweep */
     uint64_t gained_bytes;  /* loaded minus dropped, since the last entry began */
+    uint64_t traffic_bytes; /* keyspace_traffic_bytes */
     uint64_t written_bytes; /* by the running entry */
     uint64_t newest_hash;   /* of the key whose value was loaded last */
     uint64_t arrivals;

@@ -23,6 +23,7 @@
 #include "replica/apply/work.h"
 #include "replica/call/calls.h"
 #include "replica/replica_internal.h"
+#include "replica/write/learned_weights.h"
 #include "script/script.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
@@ -97,10 +98,10 @@ static const char *run_unseen(struct dry_run *dry, struct applied_command *part)
     run->note_inner = NULL;
     if (is_script) {
         script_permit_count(replica, true);
-        command_run(run);
+        learned_weights_run(replica, run);
         script_permit_count(replica, false);
     } else {
-        command_run(run);
+        learned_weights_run(replica, run);
     }
     run_end(replica, part);
     dry->has_escaped = run->may_escape && run->has_escaped;

@@ -16,6 +16,7 @@
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/shard/shards_turn.h"
+#include "replica/write/learned_weights.h"
 #include "script/script.h"
 
 enum {
@@ -129,7 +130,7 @@ static inline __attribute__((always_inline)) void run_handler(struct replica *re
         refuse(command);
     } else if (command_runs_script(run->command)) {
         script_permit_count(replica, true);
-        command_run(run);
+        learned_weights_run(replica, run);
         script_permit_count(replica, false);
         if (run->meter == NULL) { /* below LEVEL_BUDGETS, only scripts count their steps */
             metering_note_steps(replica, script_engine_steps(replica->scripts));
@@ -139,7 +140,7 @@ static inline __attribute__((always_inline)) void run_handler(struct replica *re
         }
     } else if ((run->command->flags & COMMAND_FLAG_NOSCRIPT) == 0 ||
                !definitions_run(replica, run)) {
-        command_run(run);
+        learned_weights_run(replica, run);
     }
     ASSERT(buf_size(run->reply->out) > before); /* every data command replies */
 }

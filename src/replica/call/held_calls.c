@@ -11,13 +11,13 @@ struct held_call {
     struct list link;
     struct call_header header;
     struct call call; /* borrows from bytes */
-    uint64_t weight;
+    struct gate_weight weight;
     size_t size;
     uint8_t bytes[];
 };
 
 /* A transaction waits before it gets its lock, so that it does not keep others from these keys. */
-static uint64_t weigh_call(const struct replica *replica, const struct call *call)
+static struct gate_weight weigh_call(const struct replica *replica, const struct call *call)
 {
     if (call->kind == CALL_LOCK) {
         const bool is_shared = (call->flags & CALL_IS_SHARED) != 0;
@@ -25,14 +25,21 @@ static uint64_t weigh_call(const struct replica *replica, const struct call *cal
     }
     return call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) == 0
                ? value_gate_weigh_batch(replica, call->commands)
-               : 0;
+               : (struct gate_weight){0};
+}
+
+static bool may_pass(struct replica *replica, struct gate_weight weight)
+{
+    return !value_gate_awaits_kind(replica, weight) &&
+           (value_gate_count_bytes(replica, weight) <= VALUE_GATE_EXEMPT_BYTES ||
+            value_gate_admits(replica, GATE_CALLS, weight, 0));
 }
 
 bool held_calls_add(struct replica *replica, struct list *queue, const struct call_header *header,
                     const struct call *call, struct slice bytes)
 {
-    const uint64_t weight = weigh_call(replica, call);
-    if (weight <= VALUE_GATE_EXEMPT_BYTES || value_gate_admits(replica, GATE_CALLS, weight, 0)) {
+    const struct gate_weight weight = weigh_call(replica, call);
+    if (may_pass(replica, weight)) {
         (void)value_gate_charge(replica, GATE_CALLS, weight);
         return false;
     }
@@ -54,7 +61,7 @@ bool held_calls_release(struct replica *replica, struct list *queue, uint64_t fl
         struct held_call *held = LIST_MEMBER(link, struct held_call, link);
         link = link->next;
         if (held->call.number >= floor) {
-            if (!value_gate_admits(replica, GATE_CALLS, held->weight, 0)) {
+            if (!may_pass(replica, held->weight)) {
                 continue;
             }
             has_used_turn |= !value_gate_charge(replica, GATE_CALLS, held->weight);

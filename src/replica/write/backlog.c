@@ -47,8 +47,7 @@ void backlog_note_applied(struct replica *replica, const struct batch *batch, ui
 uint64_t backlog_find_oldest_ms(const struct replica *replica)
 {
     const struct batches *batches = &replica->batches;
-    const struct batch *first = batches_first_sent(batches);
-    first = first != NULL ? first : batches_peek_unsent(batches);
+    const struct batch *first = batches_peek_first(batches);
     uint64_t oldest_ms = first == NULL ? replica->now_ms : first->opened_ms;
     for (struct list *link = batches->queued.next;
          batches->postponed_count > 0 && link != &batches->queued; link = link->next) {
@@ -123,9 +122,11 @@ static bool is_held_by_snapshot(const struct replica *replica)
 void backlog_turn(struct replica *replica)
 {
     const struct disk_stall *stall = replica->stall;
+    /* The gate opens if a snapshot hangs, so a short wait for the disk does not count for it. */
     const bool is_gate_moving = value_gate_turn(replica) && !may_be_lost(replica);
-    if (replica->status.leader != RAFT_ID_NONE && stall->snapshot.waited_ms == 0 &&
-        (is_gate_moving || (replica->batches.bytes > 0 && is_held_by_snapshot(replica)))) {
+    if (replica->status.leader != RAFT_ID_NONE &&
+        (is_gate_moving || (stall->snapshot.waited_ms == 0 && replica->batches.bytes > 0 &&
+                            is_held_by_snapshot(replica)))) {
         replica->batches.backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
     }
 }

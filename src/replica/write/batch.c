@@ -229,6 +229,12 @@ struct batch *batches_first_sent(const struct batches *batches)
                                          : LIST_MEMBER(batches->sent.next, struct batch, link);
 }
 
+const struct batch *batches_peek_first(const struct batches *batches)
+{
+    return list_is_empty(&batches->sent) ? batches_peek_unsent(batches)
+                                         : batches_first_sent(batches);
+}
+
 struct batch *batches_next_sent(const struct batches *batches, const struct batch *batch)
 {
     return batch->link.next == &batches->sent ? NULL

@@ -116,6 +116,9 @@ struct batch *batches_next_unsent(const struct batches *batches, const struct ba
 /* Moves the first unsent batch to the sent ones and gives it the next sequence. */
 void batches_mark_sent(struct batches *batches, struct batch *batch);
 
+/* The batch that will be applied next, whether it was sent or not, or NULL. */
+const struct batch *batches_peek_first(const struct batches *batches);
+
 /* The first sent batch, or NULL. */
 struct batch *batches_first_sent(const struct batches *batches);
 

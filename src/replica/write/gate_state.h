@@ -14,9 +14,30 @@ struct gate_allowance {
     uint64_t credit_bytes;
 };
 
+/* The weight of a write. Its learned part is looked up on use, because it changes during a wait. */
+struct gate_weight {
+    uint64_t bytes;
+    uint64_t kind; /* learned_weights.h */
+    uint32_t runs; /* of that kind */
+};
+
+enum { LEARNED_SETS = 64, LEARNED_WAYS = 4 };
+
+struct learned_weight {
+    uint64_t kind; /* 0: unused */
+    uint64_t used_ms;
+    uint64_t bytes; /* the moving average of the samples */
+    uint64_t samples;
+    uint64_t flight_runs; /* in the batches up to generation */
+    uint64_t generation;
+    uint64_t peak_runs;   /* the highest flight_runs so far */
+    uint64_t earned_runs; /* by which the limit on flight_runs has grown */
+};
+
 /* All zero at first. */
 struct value_gate {
-    bool is_on; /* The values are large enough in total to stop this node. */
+    bool is_on;
+    bool has_many_values; /* The values are large enough in total to stop this node. */
     bool is_closed;
     bool awaits_slow_save;
     bool has_held; /* A write had to wait since the last turn. */
@@ -25,6 +46,8 @@ struct value_gate {
     uint64_t credited_ms;
     uint64_t peers_ready_ms; /* the last time at which no other voter's snapshot lagged */
     struct gate_allowance lanes[GATE_LANES];
+    struct learned_weight learned[LEARNED_SETS][LEARNED_WAYS];
+    struct learned_weight new_scripts; /* their first runs */
 };
 
 #endif

@@ -10,6 +10,7 @@
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/learned_weights.h"
 #include "replica/write/throttle.h"
 
 enum {
@@ -23,20 +24,22 @@ enum {
     PEER_SAVES_MAX = 3,
 };
 
-bool value_gate_is_on(const struct replica *replica)
+bool value_gate_covers(const struct replica *replica, const struct command *command)
 {
-    return replica->cold->gate.is_on;
+    const struct value_gate *gate = &replica->cold->gate;
+    return gate->is_on &&
+           (gate->has_many_values || command->id == COMMAND_EXEC || learned_weights_cover(command));
 }
 
 /* The write windows already limit the arguments, which is enough while snapshots are quick. */
-uint64_t value_gate_weigh(const struct replica *replica, uint32_t database,
-                          const struct slice *arguments, uint32_t count)
+struct gate_weight value_gate_weigh(const struct replica *replica, uint32_t database,
+                                    const struct slice *arguments, uint32_t count)
 {
     const struct command *command =
-        value_gate_is_on(replica) ? command_lookup_words(arguments, count) : NULL;
+        replica->cold->gate.is_on ? command_lookup_words(arguments, count) : NULL;
     if (command == NULL || command->class != COMMAND_CLASS_WRITE || database >= LIMIT_DATABASES ||
-        !command_accepts_count(command, count)) {
-        return 0;
+        !command_accepts_count(command, count) || !value_gate_covers(replica, command)) {
+        return (struct gate_weight){0};
     }
     uint64_t bytes = 0;
     for (uint32_t i = 2; i < count && replica->cold->gate.awaits_slow_save; i++) {
@@ -47,27 +50,47 @@ uint64_t value_gate_weigh(const struct replica *replica, uint32_t database,
                                             .database = database,
                                             .arguments = arguments,
                                             .arguments_count = count};
-    return (bytes < COLD_VALUE_BYTES_MIN ? 0 : bytes) +
-           command_estimate_unsaved(&context, replica_is_paused(replica));
+    bytes = (bytes < COLD_VALUE_BYTES_MIN ? 0 : bytes) +
+            command_estimate_unsaved(&context, replica_is_paused(replica));
+    return (struct gate_weight){bytes, learned_weights_find_kind(&context), 1};
 }
 
-static uint64_t weigh_commands(const struct replica *replica, struct slice commands, bool is_nested)
+uint64_t value_gate_count_bytes(const struct replica *replica, struct gate_weight weight)
 {
-    uint64_t bytes = 0;
+    return weight.bytes + weight.runs * learned_weights_estimate(replica, weight.kind);
+}
+
+/* A sum has the first kind among its parts. The others count with their present weights. */
+static void add_weight(const struct replica *replica, struct gate_weight *sum,
+                       struct gate_weight part)
+{
+    if (part.kind != 0 && (sum->kind == 0 || sum->kind == part.kind)) {
+        *sum = (struct gate_weight){sum->bytes + part.bytes, part.kind, sum->runs + part.runs};
+    } else {
+        sum->bytes += value_gate_count_bytes(replica, part);
+    }
+}
+
+static struct gate_weight weigh_commands(const struct replica *replica, struct slice commands,
+                                         bool is_nested)
+{
+    struct gate_weight sum = {0};
     struct command_arguments each = {0};
     struct bytes_reader reader = bytes_reader_of(commands);
     while (bytes_left(&reader) > 0 && batch_get_command(&reader, &each) == RESULT_OK) {
-        bytes += !is_nested && exec_is_entry(&each)
-                     ? weigh_commands(replica, each.slices[2], true)
-                     : value_gate_weigh(replica, each.database, each.slices, each.count);
+        add_weight(replica, &sum,
+                   !is_nested && exec_is_entry(&each)
+                       ? weigh_commands(replica, each.slices[2], true)
+                       : value_gate_weigh(replica, each.database, each.slices, each.count));
     }
     command_arguments_deinit(&each);
-    return bytes;
+    return sum;
 }
 
-uint64_t value_gate_weigh_batch(const struct replica *replica, struct slice commands)
+struct gate_weight value_gate_weigh_batch(const struct replica *replica, struct slice commands)
 {
-    return value_gate_is_on(replica) ? weigh_commands(replica, commands, false) : 0;
+    return replica->cold->gate.is_on ? weigh_commands(replica, commands, false)
+                                     : (struct gate_weight){0};
 }
 
 static uint64_t flight_bytes(const struct gate_allowance *allowance)
@@ -75,11 +98,19 @@ static uint64_t flight_bytes(const struct gate_allowance *allowance)
     return allowance->older_bytes + allowance->newer_bytes;
 }
 
-bool value_gate_admits(struct replica *replica, enum gate_lane lane, uint64_t bytes,
+bool value_gate_awaits_kind(struct replica *replica, struct gate_weight weight)
+{
+    const bool waits = replica->cold->gate.is_on && learned_weights_hold(replica, weight.kind);
+    replica->cold->gate.has_held |= waits;
+    return waits;
+}
+
+bool value_gate_admits(struct replica *replica, enum gate_lane lane, struct gate_weight weight,
                        uint64_t promised_bytes)
 {
     struct value_gate *gate = &replica->cold->gate;
     const struct gate_allowance *allowance = &gate->lanes[lane];
+    const uint64_t bytes = value_gate_count_bytes(replica, weight);
     const bool admits =
         !gate->is_on || bytes == 0 || promised_bytes + bytes <= allowance->credit_bytes ||
         (!gate->is_closed && flight_bytes(allowance) + promised_bytes < gate->flight_bytes_max);
@@ -87,9 +118,11 @@ bool value_gate_admits(struct replica *replica, enum gate_lane lane, uint64_t by
     return admits;
 }
 
-bool value_gate_charge(struct replica *replica, enum gate_lane lane, uint64_t bytes)
+bool value_gate_charge(struct replica *replica, enum gate_lane lane, struct gate_weight weight)
 {
     struct gate_allowance *allowance = &replica->cold->gate.lanes[lane];
+    const uint64_t bytes = value_gate_count_bytes(replica, weight);
+    learned_weights_note_sent(replica, weight.kind, weight.runs);
     allowance->newer_bytes += bytes;
     const bool is_covered = bytes <= allowance->credit_bytes;
     allowance->credit_bytes -= is_covered ? bytes : 0;
@@ -99,8 +132,7 @@ bool value_gate_charge(struct replica *replica, enum gate_lane lane, uint64_t by
 /* Returns whether any weight has left the batches. */
 static bool release_applied(struct value_gate *gate, const struct batches *batches)
 {
-    const struct batch *oldest = batches_first_sent(batches);
-    oldest = oldest != NULL ? oldest : batches_peek_unsent(batches);
+    const struct batch *oldest = batches_peek_first(batches);
     if (oldest != NULL && oldest->generation <= gate->generation) {
         return false;
     }
@@ -160,8 +192,9 @@ bool value_gate_turn(struct replica *replica)
                                    flight_bytes(&gate->lanes[GATE_CALLS]);
     const bool is_full = is_saving && unsaved_bytes > memory_bytes / 2;
     const bool is_peer_full = awaits_peer(replica, save_ms);
-    gate->is_on = figures.loose_bytes + figures.cold_bytes > memory_bytes / 4;
-    gate->is_closed = is_full || is_peer_full;
+    gate->is_on = true;
+    gate->has_many_values = figures.loose_bytes + figures.cold_bytes > memory_bytes / 4;
+    gate->is_closed = gate->has_many_values && (is_full || is_peer_full);
     gate->awaits_slow_save = is_peer_full || cold_limit_is_save_slow(replica);
     gate->flight_bytes_max = share / FLIGHT_DIVISOR;
     add_credit(gate, share / CREDIT_DIVISOR,

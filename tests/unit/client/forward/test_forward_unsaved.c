@@ -51,9 +51,10 @@ static void expect_only_writers_wait(struct lab_node *node, const char *before, 
         (void)forward_lab_say(&writers[i], line);
     }
     for (uint32_t ms = 0; ms < 15000; ms += PROMPT_MS) {
-        (void)forward_lab_say(&light, "SETRANGE c 1999 x;STRLEN c");
+        (void)forward_lab_say(&light, "SETRANGE c 1999 x;STRLEN c;"
+                                      "EVAL return\tredis.call('SETRANGE','c',0,'x') 1 c");
         shard_lab_run(PROMPT_MS);
-        EXPECT_TEXT(lab_client_hear(&light, 0), ":2000\r\n:2000\r\n");
+        EXPECT_TEXT(lab_client_hear(&light, 0), ":2000\r\n:2000\r\n:2000\r\n");
     }
     for (uint32_t i = 0; i < WRITERS; i++) {
         EXPECT_TEXT(lab_client_hear(&writers[i], 0), reply);
@@ -88,4 +89,45 @@ UNIT_TEST(forward_unsaved, new_bitmaps_from_another_shard_pause_no_other_client)
 {
     store_values("'SET',k,v");
     expect_only_writers_wait(shard_lab_leader(0), "SETBIT {c}new", "800000 1", ":0\r\n");
+}
+
+#define APPEND_UNDECLARED "EVAL return\tredis.call('APPEND',ARGV[1],'x') 1 {c}none {c}"
+
+UNIT_TEST(forward_unsaved, a_script_that_was_light_for_one_client_pauses_no_other_client)
+{
+    store_values("'SET',k,v");
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        shard_lab_expect(1, APPEND_UNDECLARED "small", ":");
+    }
+    expect_only_writers_wait(shard_lab_leader(1), APPEND_UNDECLARED, "x", ":100001\r\n");
+}
+
+UNIT_TEST(forward_unsaved, undeclared_keys_in_transactions_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(find_follower(), "MULTI;" APPEND_UNDECLARED, "x;EXEC",
+                             "+OK\r\n+QUEUED\r\n*1\r\n:100001\r\n");
+}
+
+UNIT_TEST(forward_unsaved, scripts_that_fill_an_empty_shard_pause_no_other_client)
+{
+    store_values("'DEL',k");
+    expect_only_writers_wait(shard_lab_leader(0),
+                             "EVAL return\tredis.call('SET',KEYS[1],('x'):rep(1e5)) 1 {c}", "x",
+                             "+OK\r\n");
+}
+
+UNIT_TEST(forward_unsaved, new_bit_fields_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(find_follower(), "BITFIELD {c}new", "SET u8 800000 1", "*1\r\n:0\r\n");
+}
+
+UNIT_TEST(forward_unsaved, scripts_that_all_differ_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(
+        find_follower(),
+        "EVAL return\tredis.call('SET',KEYS[1]..redis.call('INCR',KEYS[1]),('x'):rep(1e5))--",
+        "1 {c}new", "+OK\r\n");
 }
