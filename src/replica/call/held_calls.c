@@ -21,7 +21,10 @@ static struct gate_weight weigh_call(const struct replica *replica, const struct
 {
     if (call->kind == CALL_LOCK) {
         const bool is_shared = (call->flags & CALL_IS_SHARED) != 0;
-        return value_gate_weigh_batch(replica, is_shared ? call->commands : call->effects);
+        const struct gate_weight weight =
+            value_gate_weigh_batch(replica, is_shared ? call->commands : call->effects);
+        /* A lock does not wait for its kind, because transactions could then not form a group. */
+        return (struct gate_weight){.bytes = value_gate_count_bytes(replica, weight)};
     }
     return call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) == 0
                ? value_gate_weigh_batch(replica, call->commands)
