@@ -149,3 +149,31 @@ def test_a_certificate_of_another_machine_is_replaced(build, tmp_path, copied):
 @pytest.mark.parametrize(("zones", "is_noted"), [("a,b,c", False), ("a,b,b", True), ("b,b,b", True)])
 def test_a_zone_with_half_of_a_shard_is_noted(build, tmp_path, zones, is_noted):
     assert ("loss of zone b stops shard 0" in init(build, tmp_path, *HOSTS, "--zones", zones)) == is_noted
+
+
+@only_files
+def test_standby_machines_vote_only_after_a_change_of_roles(build, tmp_path):
+    def membership(host: str) -> list[str]:
+        lines = (tmp_path / f"machines/{host}/1.conf").read_text().splitlines()
+        return [line for line in lines if line.startswith(("peers", "join", "learner"))]
+
+    def refusal(*words: str) -> str:
+        done = quorumctl(build, "init", "--to", tmp_path, *words)
+        assert done.returncode == 2
+        return done.stderr
+
+    init(build, tmp_path, "a", "--shards", 2)
+    assert "cannot also be a standby" in refusal("add-standby", "a")
+    assert "some shards have no standby" in init(build, tmp_path, "add-standby", "s", "--shard", 0)
+    assert "every shard needs a standby" in refusal("fail-over")
+    init(build, tmp_path, "add-standby", "s", "--shard", 1)
+    assert "only standby machines" in refusal("remove-machine", "a")
+    init(build, tmp_path, "add-machine", "b")
+    assert membership("b") == ["peers a=a:9002,b=b:9002"]
+    assert membership("s") == ["learner yes", "join a:9002,b:9002"]
+    printed = init(build, tmp_path, "switch-over")
+    assert printed.index("promote s -h s -p 6380") < printed.index("demote a -h s -p 6380")
+    assert membership("a") == ["learner yes", "join s:9002"]
+    init(build, tmp_path, "fail-over")
+    assert membership("a") == ["peers a=a:9002,b=b:9002"]
+    assert "s:6379" not in (tmp_path / "profile").read_text()

@@ -9,10 +9,21 @@
 #include "cli/ctl_text.h"
 #include "cli/init/init_files.h"
 #include "cli/init/init_folders.h"
+#include "cli/init/init_standby.h"
 
 #define PLAN "plan"
 
-enum action { CREATE, ADD_MACHINE, REMOVE_MACHINE, ADD_SHARD, RENEW, REWRITE };
+enum action {
+    CREATE,
+    ADD_MACHINE,
+    REMOVE_MACHINE,
+    ADD_SHARD,
+    ADD_STANDBY,
+    FAIL_OVER,
+    SWITCH_OVER,
+    RENEW,
+    REWRITE
+};
 
 struct job {
     const struct ctl_options *options;
@@ -45,6 +56,9 @@ static void read_arguments(struct job *job)
     static const char *const words[] = {[ADD_MACHINE] = "add-machine",
                                         [REMOVE_MACHINE] = "remove-machine",
                                         [ADD_SHARD] = "add-shard",
+                                        [ADD_STANDBY] = "add-standby",
+                                        [FAIL_OVER] = "fail-over",
+                                        [SWITCH_OVER] = "switch-over",
                                         [RENEW] = "renew"};
     const struct ctl_options *options = job->options;
     job->action = options->arguments_count == 0 ? REWRITE : CREATE;
@@ -137,13 +151,20 @@ static const char *add_machines(struct job *job)
     const uint64_t all = first_shards(plan->shards_count);
     struct slot_set numbers = {{0}};
     struct slot_range beyond;
+    const uint32_t known = plan->machines_count;
+    const char *problem = job->action == ADD_STANDBY
+                              ? init_standby_add(&job->plan, job->hosts, job->hosts_count)
+                              : NULL;
+    if (problem != NULL) {
+        return problem;
+    }
     if (job->options->new_shard != NULL) {
         return slot_set_parse(slice_of_string(job->options->new_shard), &numbers) &&
                        !slot_set_next_range(&numbers, plan->shards_count, &beyond)
                    ? place(job, numbers.words[0])
                    : "--shard takes the numbers of existing shards, such as 0,2";
     }
-    for (uint32_t i = 0; i < plan->machines_count; i++) {
+    for (uint32_t i = 0; i < known; i++) {
         if (plan->machines[i].shards != all) {
             return "the shards run on different machines, so name those to join with --shard LIST";
         }
@@ -170,9 +191,9 @@ static const char *act(struct job *job)
 {
     const struct ctl_options *options = job->options;
     const bool makes_shards = job->action == CREATE || job->action == ADD_SHARD;
-    if ((options->shards != 0 && !makes_shards) ||
-        (options->new_shard != NULL && job->action != ADD_MACHINE) ||
-        (options->zones[0] != '\0' && !makes_shards && job->action != ADD_MACHINE)) {
+    const bool adds_machines = job->action == ADD_MACHINE || job->action == ADD_STANDBY;
+    if ((options->shards != 0 && !makes_shards) || (options->new_shard != NULL && !adds_machines) ||
+        (options->zones[0] != '\0' && !makes_shards && !adds_machines)) {
         return "--shards COUNT goes with new shards, --shard LIST with add-machine, and --zones "
                "with either";
     }
@@ -180,7 +201,12 @@ static const char *act(struct job *job)
     case CREATE:
         return job->is_new ? add_shards(job) : compare(job);
     case ADD_MACHINE:
+    case ADD_STANDBY:
         return add_machines(job);
+    case FAIL_OVER:
+    case SWITCH_OVER:
+        return job->hosts_count > 0 ? "this action takes no hosts: it promotes all standby machines"
+                                    : init_standby_promote(&job->plan, job->action == FAIL_OVER);
     case REMOVE_MACHINE:
         return remove_machine(job);
     case ADD_SHARD:
@@ -195,7 +221,8 @@ static const char *act(struct job *job)
 /* Such words would be valid host names. */
 static bool is_mistyped_action(const char *word)
 {
-    static const char *const words[] = {"help", "status", "add", "remove"};
+    static const char *const words[] = {"help",   "status",   "add",
+                                        "remove", "failover", "switchover"};
     const char *dash = strchr(word, '-');
     bool is_action = dash != NULL && (strcmp(dash, "-machine") == 0 || strcmp(dash, "-shard") == 0);
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
@@ -213,7 +240,8 @@ static const char *change(struct job *job)
     }
     if (job->action == CREATE && is_mistyped_action(options->arguments[0])) {
         return blame(job, slice_of_string(options->arguments[0]),
-                     "the actions are add-machine, remove-machine, add-shard and renew");
+                     "the actions are add-machine, remove-machine, add-shard, add-standby, "
+                     "fail-over, switch-over and renew");
     }
     const char *problem = job->is_new ? NULL : init_plan_check(&job->plan);
     if (problem == NULL && options->memory != NULL) {
@@ -225,6 +253,7 @@ static const char *change(struct job *job)
         problem = init_plan_set_archive(&job->plan, slice_of_string(options->archive));
     }
     problem = problem != NULL ? problem : act(job);
+    init_plan_sort(&job->plan);
     return problem != NULL ? problem : init_plan_check(&job->plan);
 }
 
@@ -281,7 +310,7 @@ static void put_removal(const struct job *job, struct buf *out)
 /* Returns a zone whose loss would leave the shard without a majority, or NULL. */
 static const char *find_crowded_zone(const struct init_plan *plan, uint32_t shard)
 {
-    const uint32_t count = init_plan_count_members(plan, shard);
+    const uint32_t count = init_plan_count_voters(plan, shard);
     for (uint32_t i = 0; i < count && count > 1; i++) {
         const char *zone = init_plan_member(plan, shard, i)->zone;
         uint32_t same = 0;
@@ -300,7 +329,7 @@ static void put_notes(const struct job *job, struct buf *out)
     const struct init_plan *plan = &job->plan;
     const struct slice aws = buf_slice(&job->secrets.aws);
     for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
-        const uint32_t count = init_plan_count_members(plan, shard);
+        const uint32_t count = init_plan_count_voters(plan, shard);
         if (count < 3) {
             buf_append_format(
                 out, "Note: a shard on %u machine%s tolerates no failure. Three tolerate one.\n",
@@ -345,6 +374,10 @@ static void print_steps(const struct job *job)
             &out, "Keep a copy in a safe place. It has all secrets, and the key of the archive.\n");
     }
     put_notes(job, &out);
+    init_standby_put_note(plan, &out);
+    if (job->action == SWITCH_OVER) {
+        init_standby_put_switch(plan, &out);
+    }
     if (job->action == REMOVE_MACHINE) {
         put_removal(job, &out);
     }
@@ -364,6 +397,10 @@ static void print_steps(const struct job *job)
             "\nApplications connect with TLS to port %d of these machines. They trust ca.crt,\n"
             "and log in as the user app with secrets/app-password. See docs/production.md.\n",
             INIT_REDIS_PORT);
+    }
+    if (job->action == FAIL_OVER) {
+        buf_append_format(
+            &out, "\nThe nodes have no leader until you recover them. See docs/standby.md.\n");
     }
     ctl_text_flush(&out);
     buf_deinit(&out);
@@ -451,6 +488,8 @@ const struct ctl_command ctl_command_init = {
              "                      [--archive LOCATION] [--to DIR]\n"
              "       quorumctl init add-machine HOST... [--shard LIST] [--zones LIST]\n"
              "       quorumctl init add-shard [HOST...] [--shards COUNT] [--zones LIST]\n"
+             "       quorumctl init add-standby HOST... [--shard LIST] [--zones LIST]\n"
+             "       quorumctl init fail-over | switch-over\n"
              "       quorumctl init remove-machine HOST\n"
              "       quorumctl init [renew]",
     .help = "Writes a folder for each machine, with its configuration, certificate and\n"
@@ -474,6 +513,9 @@ const struct ctl_command ctl_command_init = {
             "Afterwards, install the folders again.\n\n"
             "  add-machine     adds a node on each host to all shards, or to those of --shard\n"
             "  add-shard       adds shards on these hosts, or on those of shard 0\n"
+            "  add-standby     adds machines whose nodes are learners; see docs/standby.md\n"
+            "  fail-over       drops all machines but the standby, whose nodes become voters\n"
+            "  switch-over     exchanges the roles of the standby and the other machines\n"
             "  remove-machine  drops a machine, and prints how to remove its nodes\n"
             "  renew           renews the machines' certificates, which last two years\n\n"
             "Without arguments, init writes the folders again from DIR/plan and DIR/secrets.\n"

@@ -57,13 +57,21 @@ static struct slice between(const uint8_t *begin, const uint8_t *end)
 static void put_membership(struct job *job, const struct init_machine *machine, uint32_t shard)
 {
     const struct init_plan *plan = job->plan;
-    const uint32_t count = init_plan_count_members(plan, shard);
+    const uint32_t count = init_plan_count_voters(plan, shard);
     struct buf *out = &job->text;
     ASSERT(count > 0);
-    buf_append_format(out, "id %s\ndata /var/lib/quorum/%u\npeers ", machine->id, shard);
+    buf_append_format(out, "id %s\ndata /var/lib/quorum/%u\n", machine->id, shard);
+    if (machine->is_standby) {
+        buf_append_format(out, "learner yes\nannounce-raft ");
+        init_machine_put_address(machine, INIT_RAFT_PORT + shard, out);
+    }
+    buf_append_format(out, machine->is_standby ? "\njoin " : "peers ");
     for (uint32_t i = 0; i < count; i++) {
         const struct init_machine *member = init_plan_member(plan, shard, i);
-        buf_append_format(out, "%s%s=", i == 0 ? "" : ",", member->id);
+        buf_append_format(out, "%s", i == 0 ? "" : ",");
+        if (!machine->is_standby) {
+            buf_append_format(out, "%s=", member->id);
+        }
         init_machine_put_address(member, INIT_RAFT_PORT + shard, out);
     }
     buf_append_format(out, "\n# Machines that have lost their data must not start a new cluster.\n"

@@ -144,6 +144,27 @@ const char *init_plan_set_archive(struct init_plan *plan, struct slice location)
                  "quotes, backslashes, '%' and '$'";
 }
 
+void init_plan_sort(struct init_plan *plan)
+{
+    for (uint32_t i = 0, voters = 0; i < plan->machines_count; i++) {
+        const struct init_machine machine = plan->machines[i];
+        if (!machine.is_standby) {
+            struct init_machine *first = &plan->machines[voters];
+            memmove(first + 1, first, (i - voters++) * sizeof(machine));
+            *first = machine;
+        }
+    }
+}
+
+uint32_t init_plan_count_voters(const struct init_plan *plan, uint32_t shard)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < plan->machines_count; i++) {
+        count += init_machine_has(&plan->machines[i], shard) && !plan->machines[i].is_standby;
+    }
+    return count;
+}
+
 uint32_t init_plan_count_members(const struct init_plan *plan, uint32_t shard)
 {
     uint32_t count = 0;
@@ -193,7 +214,10 @@ const char *init_plan_check(const struct init_plan *plan)
     const char *problem = plan->shards_count == 0 ? "the plan has no shard" : NULL;
     for (uint32_t i = 0; i < plan->shards_count && problem == NULL; i++) {
         const uint32_t count = init_plan_count_members(plan, i);
-        problem = count == 0              ? "a shard would have no machine; add another one first"
+        problem = count == 0 ? "a shard would have no machine; add another one first"
+                  : init_plan_count_voters(plan, i) == 0
+                      ? "a shard would have only standby machines; use switch-over or fail-over to "
+                        "make them voters"
                   : count > LIMIT_MEMBERS ? "a shard may have 16 machines at most; use add-shard "
                                             "for the others"
                                           : NULL;
@@ -227,9 +251,15 @@ static const char *take_line(const struct config_words *words, void *context)
     if (slice_is_word(items[0], "shard")) {
         return take_shard(context, words);
     }
-    if (slice_is_word(items[0], "machine") && (words->count == 2 || words->count == 3)) {
-        return init_plan_add(context, items[1], words->count == 3 ? items[2] : SLICE_LITERAL(""),
-                             &machine);
+    const bool is_standby = slice_is_word(items[0], "standby");
+    if ((is_standby || slice_is_word(items[0], "machine")) &&
+        (words->count == 2 || words->count == 3)) {
+        const char *problem = init_plan_add(
+            context, items[1], words->count == 3 ? items[2] : SLICE_LITERAL(""), &machine);
+        if (problem == NULL) {
+            machine->is_standby = is_standby;
+        }
+        return problem;
     }
     if (slice_is_word(items[0], "revision") && words->count == 2) {
         return number_parse_uint64(items[1], &((struct init_plan *)context)->revision)
@@ -262,8 +292,8 @@ void init_plan_write(const struct init_plan *plan, struct buf *out)
     }
     for (uint32_t i = 0; i < plan->machines_count; i++) {
         const struct init_machine *machine = &plan->machines[i];
-        buf_append_format(out, "machine %s%s%s\n", machine->host,
-                          machine->zone[0] == '\0' ? "" : " ", machine->zone);
+        buf_append_format(out, "%s %s%s%s\n", machine->is_standby ? "standby" : "machine",
+                          machine->host, machine->zone[0] == '\0' ? "" : " ", machine->zone);
     }
     for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
         buf_append_format(out, "shard");

@@ -6,6 +6,7 @@
  *     memory BYTES             of each machine
  *     archive LOCATION
  *     machine HOST [ZONE]
+ *     standby HOST [ZONE]      a machine whose nodes are learners
  *     shard HOST...            the first such line is shard 0
  *
  * Functions that return a text return NULL, or what is wrong with its remedy.
@@ -33,6 +34,7 @@ struct init_machine {
     char id[LIMIT_NODE_NAME_BYTES]; /* of its node in each shard */
     char zone[PLACEMENT_ZONE_BYTES];
     uint64_t shards; /* a bit for each that has a node here */
+    bool is_standby;
 };
 
 /* Zeroed, it is empty. */
@@ -64,6 +66,10 @@ void init_plan_remove(struct init_plan *plan, struct init_machine *machine);
 const char *init_plan_set_memory(struct init_plan *plan, struct slice size);
 const char *init_plan_set_archive(struct init_plan *plan, struct slice location);
 
+/* Moves the standby machines to the end, so that a shard's first members are its voters. */
+void init_plan_sort(struct init_plan *plan);
+
+uint32_t init_plan_count_voters(const struct init_plan *plan, uint32_t shard);
 uint32_t init_plan_count_members(const struct init_plan *plan, uint32_t shard);
 const struct init_machine *init_plan_member(const struct init_plan *plan, uint32_t shard,
                                             uint32_t position);

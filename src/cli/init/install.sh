@@ -295,6 +295,8 @@ start_services() {
     if [ "$ARCHIVES" = yes ]; then
         systemctl --quiet enable quorum-archive
         systemctl restart quorum-archive
+    elif [ -e $units/quorum-archive.service.d/deployment.conf ]; then
+        systemctl --quiet disable --now quorum-archive
     fi
 }
 

@@ -1,0 +1,108 @@
+"""test_disasters.py -- follows docs/standby.md, and the steps of docs/recovery.md for a deployment, on machines with systemd."""
+
+import re
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lib.cluster import wait_until
+from machines import ROOT, Machines, build_image, docker
+from test_production import AS_APP, HOSTS, Operator, members, package
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
+STANDBY = ["10.0.0.4", "10.0.0.5", "10.0.0.6"]
+
+
+def follow(operator: Operator, page: str, heading: str, block: int = 0) -> str:
+    section = (ROOT / f"docs/{page}.md").read_text().split(f"# {heading}\n")[1]
+    script = re.findall(r"```sh\n(.*?)```", section, re.S)[block]
+    numbers = " ".join(map(str, range(operator.shards)))
+    print(heading, flush=True)
+    return operator.run(script.replace('shards="0"', f'shards="{numbers}"').replace("quorumctl doctor", ""))
+
+
+def apply(operator: Operator, printed: str) -> None:
+    operator.run("\n".join(line for line in printed.splitlines() if line.startswith("    ") and "doctor" not in line))
+
+
+def create(operator: Operator, hosts: list[str]) -> None:
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(operator.machines.create, hosts))
+
+
+def await_voters(operator: Operator, hosts: list[str]) -> None:
+    wait_until(f"{hosts} vote", lambda: members(operator) == [hosts] * operator.shards, AssertionError)
+    operator.await_health()
+
+
+@pytest.fixture
+def operator(build, package, shards) -> Iterator[Operator]:
+    build_image(package)
+    with Machines() as machines:
+        operator = Operator(machines, shards)
+        operator.prepare(build, package)
+        # Warnings about speed depend on where the test runs.
+        operator.doctor = """quorumctl doctor | awk '/^(warning|problem)/ && !/^warning.*to flush the log/ {
+            print; bad = 1 } END { exit bad || NR == 0 }'"""
+        create(operator, HOSTS)
+        for step in ("1. Write", "2. Install", "3. Connect"):
+            operator.follow(step)
+        operator.run(f"{AS_APP} -h 10.0.0.3 MSET a 1 b 2 c 3")
+        yield operator
+
+
+def test_lost_keys_and_two_lost_machines(operator):
+    app = f"{AS_APP} -h 10.0.0.3"
+    carts = r"""cart:1 cart:2 cart:3 $'cart:"a b\n\xff'"""
+    operator.run(f"for key in {carts}; do {app} SET \"$key\" apples EX 9000; done; {app} SET z last-write")
+    operator.await_archived()
+    operator.run(f"BEFORE=$(date -u +%FT%T.%3NZ); {app} DEL {carts}; {app} SET z later-write")
+    operator.await_archived("later-write")
+    assert follow(operator, "recovery", "Copy lost keys back").split()[-2:] == ["4", "OK"]
+    assert operator.run(f"{app} MGET {carts} z").split() == ["apples"] * 4 + ["later-write"]
+    assert 0 < int(operator.run(f"{app} TTL cart:1")) <= 9000
+
+    for host in HOSTS[:2]:
+        operator.machines.destroy(host)
+    create(operator, HOSTS[:2])
+    installation = re.findall(r"for host.*?done", (ROOT / "docs/production.md").read_text(), re.S)[0]
+    operator.run(installation.replace(" 10.0.0.3", ""))
+    follow(operator, "recovery", "Two of three machines are lost")
+    follow(operator, "recovery", "Rebuild from one machine")
+    await_voters(operator, HOSTS)
+    operator.machines.destroy(HOSTS[2])
+    operator.expect_data()
+
+
+def test_failover_and_back(operator):
+    machines = operator.machines
+    create(operator, STANDBY)
+    for host in STANDBY:
+        operator.run(f"scp build/deb/*.deb {host}: && ssh {host} sudo apt install -y './*.deb'")
+    apply(operator, follow(operator, "standby", "Set it up"))
+    operator.eventually(f"printf 'SET kept 1\\nWAIT 5 1000\\n' | {AS_APP} -h 10.0.0.1 | grep -x 5")
+    await_voters(operator, HOSTS)
+
+    operator.run(f"{AS_APP} -h 10.0.0.2 -r -1 -i 0.01 MSET a 1 b 2 c 3 >load.log 2>&1 & load=$!")
+    for host in HOSTS:
+        docker("network", "disconnect", machines.network, machines.name(host))
+    operator.run("kill $load || true")
+    assert follow(operator, "standby", "Fail over").count("raft.db: node") == 3 * operator.shards
+    follow(operator, "standby", "Fail over", 1)
+    follow(operator, "recovery", "Rebuild from one machine")
+    await_voters(operator, STANDBY)
+    operator.expect_data(STANDBY[1])
+    assert operator.run(f"{AS_APP} -h {STANDBY[2]} INCR kept") == "2\n"
+
+    for host in HOSTS:
+        docker("network", "connect", "--ip", host, machines.network, machines.name(host))
+    apply(operator, follow(operator, "standby", "Go back"))
+    await_voters(operator, STANDBY)
+    operator.run(f"(until [ -e stop ]; do {AS_APP} -h 10.0.0.5 -r 20 -i 0.05 INCR count || true; done; rm stop) >load.log 2>&1 &")
+    apply(operator, follow(operator, "standby", "Go back", 1))
+    await_voters(operator, HOSTS)
+    replies = operator.run("touch stop; while [ -e stop ]; do sleep 0.1; done; cat load.log").splitlines()
+    assert replies == [str(count + 1) for count in range(len(replies))]
+    assert operator.run(f"{AS_APP} -h 10.0.0.1 MGET kept count").split() == ["2", replies[-1]]
+    operator.run(f"! ssh {STANDBY[0]} systemctl is-active quorum-archive")
