@@ -11,6 +11,7 @@
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
+#include "cli/data/data_owner.h"
 #include "storage/file/data_dir.h"
 
 typedef unsigned long long u64;
@@ -142,12 +143,14 @@ static void print_done(const char *directory, const struct offline_recovered *re
     (void)snprintf(unknown.name, sizeof(unknown.name), "%s", name);
     const struct raft_member *member = self == NULL ? &unknown : self;
     struct buf out = {0};
-    buf_append_format(&out,
-                      "Recovered: %s is the only member as of index %llu, term %llu. All earlier "
-                      "entries are kept.\n\n"
-                      "Start it with this command, adding its previous options (bind, http, redis, "
-                      "requirepass, ...):\n",
-                      name, (u64)recovered->index, (u64)recovered->term);
+    buf_append_format(
+        &out,
+        "Recovered: %s is the only member as of index %llu, term %llu. All earlier "
+        "entries are kept.\n\n"
+        "If it is a systemd service, use 'systemctl start' instead of the next command.\n"
+        "Start it with this command, adding its previous options (bind, http, redis, "
+        "requirepass, ...):\n",
+        name, (u64)recovered->index, (u64)recovered->term);
     ctl_data_put_start(&out, directory, member, "");
     ctl_data_put_join(&out, member);
     ctl_text_flush(&out);
@@ -251,6 +254,11 @@ static enum ctl_exit run(const struct ctl_options *options)
     return answer;
 }
 
+static enum ctl_exit run_as_owner(const struct ctl_options *options)
+{
+    return data_owner_run(options->arguments[0], run, options);
+}
+
 const struct ctl_command ctl_command_recover = {
     .name = "recover",
     .summary = "recover from quorum loss: turn a surviving node into a new cluster",
@@ -281,5 +289,5 @@ const struct ctl_command ctl_command_recover = {
     .options = CTL_BIT(CTL_OPTION_YES) | CTL_BIT(CTL_OPTION_FORCE),
     .arguments_min = 1,
     .arguments_max = 1,
-    .run = run,
+    .run = run_as_owner,
 };

@@ -12,6 +12,7 @@
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_reshard.h"
+#include "cli/data/data_owner.h"
 #include "cli/data/restore_claim.h"
 #include "cli/data/restore_memory.h"
 #include "cli/data/source.h"
@@ -354,6 +355,11 @@ static enum ctl_exit run(const struct ctl_options *options)
     return restore_claimed(options, &request, place);
 }
 
+static enum ctl_exit run_as_owner(const struct ctl_options *options)
+{
+    return data_owner_run(options->arguments[1], run, options);
+}
+
 const struct ctl_command ctl_command_restore = {
     .name = "restore",
     .summary = "create a single-node cluster from a backup or an archive",
@@ -404,5 +410,5 @@ const struct ctl_command ctl_command_restore = {
                CTL_BIT(CTL_OPTION_REDIS) | CTL_BIT(CTL_OPTION_NEW_SHARD) | SOURCE_OPTIONS,
     .arguments_min = 2,
     .arguments_max = 2,
-    .run = run,
+    .run = run_as_owner,
 };

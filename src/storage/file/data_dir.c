@@ -19,6 +19,11 @@
 
 #include "base/logger.h"
 
+/* systemd sets INVOCATION_ID. conf/service/quorum-generator opens its sandbox for the directory. */
+#define SANDBOX_REMEDY                                                                             \
+    "; check that the disk is mounted for writing, create the data directory for the service's "   \
+    "user, and run 'systemctl daemon-reload'"
+
 enum {
     DIRECTORY_MODE = 0700,
     FOREIGN_ACCESS_MASK = 0077,
@@ -31,7 +36,8 @@ enum {
 
 static enum result failed(const char *what, const char *path)
 {
-    logger_log(LOGGER_ERROR, "cannot %s %s: %s", what, path, strerror(errno));
+    logger_log(LOGGER_ERROR, "cannot %s %s: %s%s", what, path, strerror(errno),
+               errno == EROFS && getenv("INVOCATION_ID") != NULL ? SANDBOX_REMEDY : "");
     return RESULT_IO;
 }
 
@@ -85,7 +91,8 @@ static bool is_empty(int descriptor)
     }
     bool empty = true;
     for (struct dirent *entry = readdir(stream); entry != NULL; entry = readdir(stream)) {
-        empty = empty && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0);
+        empty = empty && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+                          strcmp(entry->d_name, "lost+found") == 0);
     }
     (void)closedir(stream);
     return empty;
@@ -102,9 +109,11 @@ static enum result check_access(int descriptor, const char *directory, bool is_t
     if (status.st_uid != geteuid()) {
         logger_log(is_trial ? LOGGER_WARNING : LOGGER_ERROR,
                    "data directory %s belongs to user %u, this process runs as user %u; "
-                   "run as its owner, or change it with: chown %u %s",
-                   directory, (unsigned)status.st_uid, (unsigned)geteuid(), (unsigned)geteuid(),
-                   directory);
+                   "%s. Only if the node is to run as user %u, run: chown -R %u %s",
+                   directory, (unsigned)status.st_uid, (unsigned)geteuid(),
+                   status.st_uid == 0 && is_empty(descriptor) ? "check that its disk is mounted"
+                                                              : "run as its owner",
+                   (unsigned)geteuid(), (unsigned)geteuid(), directory);
         if (!is_trial) {
             return RESULT_IO;
         }
@@ -294,6 +303,10 @@ enum result data_dir_lock(const char *directory, struct data_dir_lock *lock)
         return result;
     }
     int descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (descriptor < 0 && errno == EACCES) {
+        /* This needs no permission, so check_access can name the owner and the remedy. */
+        descriptor = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    }
     if (descriptor < 0) {
         return failed("open data directory", directory);
     }

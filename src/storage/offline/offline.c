@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/logger.h"
 #include "storage/file/data_dir.h"
@@ -19,7 +20,18 @@ enum result offline_lock(const char *directory, struct data_dir_lock *lock)
         logger_log(LOGGER_ERROR, "there is no data directory %s", directory);
         return RESULT_NOT_FOUND;
     }
-    return data_dir_lock(directory, lock);
+    if (geteuid() != 0 || status.st_uid == 0) {
+        return data_dir_lock(directory, lock);
+    }
+    /* Root may read any node's directory. A new lock file must belong to the node's user. SQLite
+     * does that for its own files. */
+    enum result result = data_dir_lock_other(directory, "data directory", lock);
+    if (result == RESULT_OK && fchown(lock->descriptor, status.st_uid, status.st_gid) != 0) {
+        logger_log(LOGGER_WARNING,
+                   "cannot change the owner of the lock file; run: chown %u %s/lock",
+                   (unsigned)status.st_uid, directory);
+    }
+    return result;
 }
 
 enum result offline_summarize(struct raft_db *db, struct offline_summary *out)
