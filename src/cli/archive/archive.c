@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "base/mem.h"
 #include "cli/archive/archive_tree.h"
@@ -245,6 +246,30 @@ bool archive_settle_id(struct archive *archive, uint64_t *id)
            archive_put_id(archive, id);
 }
 
+/* A store need not write an object that exists, so the name is new. Only a refusal is a failure:
+ * on a full disk, the archiver must start in order to delete old objects. */
+static bool test_writing(struct archive *archive)
+{
+    struct timespec now;
+    char name[64];
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    (void)snprintf(name, sizeof(name), "write-test-%lld.%09ld", (long long)now.tv_sec, now.tv_nsec);
+    const enum store_outcome outcome = object_store_put_bytes(archive->store, name, MAGIC);
+    if (outcome == STORE_OK) {
+        /* A bucket may forbid deletions, and readers ignore the object. */
+        (void)!object_store_delete(archive->store, (const char *[]){name}, 1);
+    }
+    return outcome != STORE_REFUSED || archive_check(archive, outcome);
+}
+
+bool archive_prepare_writing(struct archive *archive, uint64_t *id)
+{
+    return (archive_read_id(archive, id)
+                ? test_writing(archive)
+                : archive->outcome == STORE_MISSING && draw_id(archive, id)) &&
+           archive_put_id(archive, id);
+}
+
 bool archive_put_id(struct archive *archive, uint64_t *id)
 {
     struct buf bytes = {0};
@@ -316,6 +341,40 @@ bool archive_list_groups(struct archive *archive, struct archive_groups *out)
     return archive_check(archive, object_store_list(archive->store, &listing));
 }
 
+struct folder {
+    struct object_store *store;
+    const char *name;
+};
+
+/* Whether the child is a folder that certainly has no object at any depth. */
+static bool is_empty_folder(void *context, const char *child, uint64_t bytes)
+{
+    (void)bytes;
+    const struct folder *parent = context;
+    char name[4 * ARCHIVE_FOLDER_BYTES];
+    struct folder folder = {parent->store, name};
+    const struct object_listing listing = {name, NULL, is_empty_folder, &folder};
+    return slice_ends_with(slice_of_string(child), "/") &&
+           snprintf(name, sizeof(name), "%s%s", parent->name, child) < (int)sizeof(name) &&
+           object_store_list(parent->store, &listing) == STORE_OK;
+}
+
+/* With versioning, MinIO lists a folder until the versions of its deleted objects expire. The last
+ * cluster is not examined, because its reader reports what is missing. */
+static void omit_removed_clusters(struct archive *archive, struct archive_groups *clusters)
+{
+    for (uint32_t i = clusters->count; clusters->count > 1 && i-- > 0;) {
+        struct archive_group *cluster = &clusters->items[i];
+        char name[ARCHIVE_FOLDER_BYTES];
+        (void)snprintf(name, sizeof(name), CLUSTER_PREFIX "%.32s/",
+                       archive_id_text(&cluster->id).text);
+        if (is_empty_folder(&(struct folder){archive->store, ""}, name, 0)) {
+            clusters->count--;
+            memmove(cluster, cluster + 1, (clusters->count - i) * sizeof(*cluster));
+        }
+    }
+}
+
 bool archive_find_clusters(struct archive *archive, const char *prefix, struct archive_groups *out)
 {
     uint64_t id;
@@ -332,6 +391,7 @@ bool archive_find_clusters(struct archive *archive, const char *prefix, struct a
             out->items[out->count++] = out->items[i];
         }
     }
+    omit_removed_clusters(archive, out);
     const char *folder = find_cluster_folder(archive->location);
     if (listed == 0 && folder != NULL) {
         const int size = (int)(folder - archive->location);

@@ -95,8 +95,10 @@ enum ctl_exit archive_complain(const struct archive *archive);
 
 /* Reads the archive's ID, which also tests the key. */
 MUST_CHECK bool archive_read_id(struct archive *archive, uint64_t *id);
-/* For a writer: creates the ID if the archive has none, and tests the permission to write. */
+/* For a writer: creates the ID if the archive has none. */
 MUST_CHECK bool archive_settle_id(struct archive *archive, uint64_t *id);
+/* Settles the ID and tests the permission to write, for a writer that may first stand by. */
+MUST_CHECK bool archive_prepare_writing(struct archive *archive, uint64_t *id);
 /* Writes this ID unless the archive has one, and then reads the archive's. */
 MUST_CHECK bool archive_put_id(struct archive *archive, uint64_t *id);
 

@@ -417,7 +417,7 @@ static enum ctl_exit open_archive(struct watch *watch)
         return CTL_NO;
     }
     watch->is_unchecked = match == MATCH_FAILED;
-    while (!archive_settle_id(archive, &archiver->archive_id) && !is_signalled()) {
+    while (!archive_prepare_writing(archive, &archiver->archive_id) && !is_signalled()) {
         if (archive->outcome != STORE_UNAVAILABLE) {
             return archive_complain(archive);
         }
