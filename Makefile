@@ -184,7 +184,7 @@ print-version:
 # The assembler embeds these files.
 $(BUILD)/src/net/http/http_console.o: $(wildcard src/console/*)
 $(BUILD)/src/net/http/http_openapi.o: src/net/http/openapi.json
-$(BUILD)/src/cli/init/init_folders.o: src/cli/init/install.sh conf/prometheus/alerts.yml
+$(BUILD)/src/cli/init/init_folders.o: $(wildcard src/cli/init/*.sh) conf/prometheus/alerts.yml
 
 # The programs, built on all cores unless -j says otherwise, and the clients of the README's examples.
 first-run:

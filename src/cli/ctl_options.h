@@ -63,6 +63,8 @@ enum ctl_option {
     CTL_OPTION_ZONES,
     CTL_OPTION_MEMORY,
     CTL_OPTION_ARCHIVE,
+    CTL_OPTION_LOAD_BALANCER,
+    CTL_OPTION_CLIENTS,
     CTL_OPTION_TLS,
     CTL_OPTION_CACERT,
     CTL_OPTION_CACERTDIR,
@@ -98,6 +100,8 @@ struct ctl_options {
     char zones[CTL_LIST_BYTES]; /* joined by commas, as omit is */
     const char *memory;
     const char *archive;
+    const char *balancer;
+    const char *clients;
     const char *id;
     const char *raft;
     const char *http;

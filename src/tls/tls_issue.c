@@ -5,6 +5,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/limits.h"
 #include "tls/tls_pem.h"
@@ -70,23 +71,61 @@ static bool extend(X509 *certificate, X509 *issuer, int kind, const char *value)
     return is_added;
 }
 
-static bool set_usage(X509 *certificate, X509 *issuer, const char *host)
+/* Removes the first host from a list with commas. False: the list is empty. */
+static bool take_host(const char **list, char out[LIMIT_ADDRESS_BYTES])
 {
-    if (host == NULL) {
+    const size_t size = strcspn(*list, ",");
+    (void)snprintf(out, LIMIT_ADDRESS_BYTES, "%.*s", (int)size, *list);
+    *list += size + ((*list)[size] == ',');
+    return size > 0;
+}
+
+static bool add_names(GENERAL_NAMES *names, const char *list)
+{
+    for (char host[LIMIT_ADDRESS_BYTES]; take_host(&list, host);) {
+        struct in6_addr address;
+        const bool is_address =
+            inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
+        GENERAL_NAME *name =
+            a2i_GENERAL_NAME(NULL, NULL, NULL, is_address ? GEN_IPADD : GEN_DNS, host, 0);
+        bool is_known = false;
+        for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+            is_known |= GENERAL_NAME_cmp(sk_GENERAL_NAME_value(names, i), name) == 0;
+        }
+        if (is_known) {
+            GENERAL_NAME_free(name);
+        } else if (name == NULL || sk_GENERAL_NAME_push(names, name) <= 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool set_names(X509 *certificate, const struct tls_request *request)
+{
+    X509 *former = request->former.size == 0 ? NULL : read_certificate(request->former);
+    GENERAL_NAMES *names =
+        former == NULL ? NULL : X509_get_ext_d2i(former, NID_subject_alt_name, NULL, NULL);
+    names = names != NULL ? names : GENERAL_NAMES_new();
+    const bool is_set =
+        add_names(names, request->host) && add_names(names, "localhost,127.0.0.1") &&
+        X509_add1_ext_i2d(certificate, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) == 1;
+    GENERAL_NAMES_free(names);
+    X509_free(former);
+    return is_set;
+}
+
+static bool set_usage(X509 *certificate, X509 *issuer, const struct tls_request *request)
+{
+    if (request->host == NULL) {
         return extend(certificate, issuer, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
                extend(certificate, issuer, NID_key_usage, "critical,keyCertSign,cRLSign");
     }
-    struct in6_addr address;
-    char names[2 * LIMIT_ADDRESS_BYTES];
-    const bool is_address =
-        inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
-    (void)snprintf(names, sizeof(names), "%s:%s,DNS:localhost,IP:127.0.0.1",
-                   is_address ? "IP" : "DNS", host);
     return extend(certificate, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
            extend(certificate, issuer, NID_key_usage, "critical,digitalSignature") &&
            extend(certificate, issuer, NID_ext_key_usage, "serverAuth,clientAuth") &&
            extend(certificate, issuer, NID_authority_key_identifier, "keyid") &&
-           extend(certificate, issuer, NID_subject_alt_name, names);
+           set_names(certificate, request);
 }
 
 static bool describe(X509 *certificate, X509 *issuer, const struct tls_request *request)
@@ -103,7 +142,7 @@ static bool describe(X509 *certificate, X509 *issuer, const struct tls_request *
         X509_time_adj_ex(X509_getm_notAfter(certificate), (int)request->days, 0, NULL) != NULL;
     BN_free(serial);
     return is_described && extend(certificate, issuer, NID_subject_key_identifier, "hash") &&
-           set_usage(certificate, issuer, request->host);
+           set_usage(certificate, issuer, request);
 }
 
 bool tls_issue_certificate(const struct tls_request *request, struct buf *out)
@@ -132,9 +171,12 @@ bool tls_issue_matches(struct slice certificate, struct slice key, const char *h
 {
     X509 *read = read_certificate(certificate);
     EVP_PKEY *private_key = read_key(key);
-    const bool matches =
-        read != NULL && private_key != NULL && X509_check_private_key(read, private_key) == 1 &&
-        (X509_check_ip_asc(read, host, 0) == 1 || X509_check_host(read, host, 0, 0, NULL) == 1);
+    bool matches =
+        read != NULL && private_key != NULL && X509_check_private_key(read, private_key) == 1;
+    for (char name[LIMIT_ADDRESS_BYTES]; matches && take_host(&host, name);) {
+        matches =
+            X509_check_ip_asc(read, name, 0) == 1 || X509_check_host(read, name, 0, 0, NULL) == 1;
+    }
     X509_free(read);
     EVP_PKEY_free(private_key);
     return matches;

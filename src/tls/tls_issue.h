@@ -12,9 +12,10 @@ MUST_CHECK bool tls_issue_key(struct buf *out);
 
 struct tls_request {
     const char *name; /* the common name, of up to 64 characters */
-    /* A name or an IP address. The certificate is valid for it and for localhost, as a server and
-     * as a client. NULL: it is the CA's own certificate. */
+    /* Names or IP addresses, separated by commas. The certificate is valid for them and for
+     * localhost, as a server and as a client. NULL: it is the CA's own certificate. */
     const char *host;
+    struct slice former; /* a certificate whose alternative names stay valid, or empty */
     uint32_t days;
     struct slice key;
     struct slice ca_certificate; /* only with host, like ca_key */
@@ -25,7 +26,7 @@ struct tls_request {
  * behind. False: a text is damaged, or the CA's key does not belong to its certificate. */
 MUST_CHECK bool tls_issue_certificate(const struct tls_request *request, struct buf *out);
 
-/* Whether a certificate is that of the key, and names the host. */
+/* Whether a certificate is that of the key, and names all hosts of a list with commas. */
 bool tls_issue_matches(struct slice certificate, struct slice key, const char *host);
 
 #endif

@@ -11,7 +11,8 @@ OPERATOR = "10.0.0.100"
 RECIPE = """
 FROM {base}
 RUN apt-get update && apt-get install -y --no-install-recommends systemd dbus openssh-server openssh-client sudo \\
-    adduser ca-certificates curl redis-tools socat prometheus {libraries} && systemctl disable prometheus && \\
+    adduser ca-certificates curl redis-tools socat prometheus haproxy python3-redis {libraries} && \\
+    systemctl disable prometheus haproxy && \\
     rm -f /etc/apt/sources.list /etc/apt/sources.list.d/* && useradd -m -s /bin/bash ops && \\
     echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops
 USER ops

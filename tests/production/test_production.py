@@ -1,107 +1,21 @@
 """test_production.py -- follows docs/production.md word for word, on machines with systemd and ssh.
 
 It also upgrades a deployment, and installs one on a machine that already has a node.
-PACKAGE=FILE takes that Debian package instead of building one.
 """
 
 import json
-import os
 import re
 import shlex
-import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
+from deployment import AS_APP, BALANCER, DOCTOR_WITHOUT_SPEED, HOSTS, Operator, members
 from lib.cluster import released_build, wait_until
-from lib.s3 import build_server
-from machines import OPERATOR, ROOT, Machines, build_image, docker
+from machines import OPERATOR, Machines, build_image, docker
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
-HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
-PAGE = (ROOT / "docs/production.md").read_text()
-AS_APP = "REDISCLI_AUTH=$password redis-cli -e --tls --cacert deployment/ca.crt --user app"
-
-
-@pytest.fixture(scope="session")
-def package() -> Path:
-    if shutil.which("docker") is None or subprocess.run(["docker", "info"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("no Docker engine runs here; deps/install.sh tool installs one")
-    if "PACKAGE" in os.environ:
-        return Path(os.environ["PACKAGE"])
-    place = ROOT / f"build/deb-production-{os.environ.get('PYTEST_XDIST_WORKER', 'main')}"
-    subprocess.run([ROOT / "deps/install.sh", "build", "package"], check=True)
-    subprocess.run([ROOT / "conf/debian/build.sh", place], check=True)
-    return next(place.glob("quorum-server_*.deb"))
-
-
-class Operator:
-    """A machine with a built clone, and an S3 server for all machines."""
-
-    def __init__(self, machines: Machines, shards: int) -> None:
-        self.machines, self.shards = machines, shards
-        self.doctor = "quorumctl doctor"
-        self.unused = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
-
-    def prepare(self, build: Path, package: Path) -> None:
-        self.machines.create(OPERATOR)
-        self.run("mkdir -p build/deb")
-        for source, target in ((package, "build/deb/"), (build_server(build, False), "s3-server")):
-            docker("cp", source, f"{self.machines.name(OPERATOR)}:/home/ops/{target}")
-        self.run(f"""dpkg-deb -x build/deb/*.deb unpacked && ln -s unpacked/usr/bin bin
-            (sleep infinity | ./s3-server backups) >s3-port 2>&1 &
-            until [ -s s3-port ]; do sleep 0.1; done
-            socat TCP-LISTEN:9000,fork,reuseaddr TCP:127.0.0.1:$(cat s3-port) >/dev/null 2>&1 &
-            AWS_ENDPOINT_URL=http://{OPERATOR}:9000 AWS_EC2_METADATA_DISABLED=true""")
-
-    def run(self, script: str) -> str:
-        # With errexit alone, a failure before && would go unnoticed.
-        return self.machines.run(OPERATOR, script + "\n[ $? = 0 ]")
-
-    def follow(self, heading: str, block: int = 0, hosts: str = "") -> str:
-        section = PAGE.split(f"\n## {heading}")[1].split("\n## ")[0]
-        script = re.findall(r"```sh\n(.*?)```", section, re.S)[block]
-        self.unused = [other for other in self.unused if other != script]
-        script = script.replace("shards 1", f"shards {self.shards}")
-        if hosts:
-            script = script.replace(" ".join(HOSTS), hosts)
-        # A machine that has just started may still be catching up.
-        return self.run(script.replace("quorumctl doctor", f"for _ in $(seq 60); do {self.doctor} && break; sleep 1; done; {self.doctor}"))
-
-    def change(self, task: str) -> None:
-        """Runs a command of the page's table, and then the commands that it prints."""
-        printed = self.run(re.findall(rf"\| {task}.*? \| `(.*?)` \|", PAGE)[0])
-        self.run("\n".join(line for line in printed.splitlines() if line.startswith("    ") and "doctor" not in line))
-        self.await_health()
-
-    def replace_shard(self, lost: int, survivor: int) -> None:
-        page = (ROOT / "docs/recovery.md").read_text()
-        for host in HOSTS if lost == 0 else []:
-            line = re.findall(r"`(shard-of .*?)` to", page)[0]
-            self.machines.run(host, f"echo {line} | sudo tee -a /etc/quorum/0.conf")
-        [script] = re.findall(r"production.py -->\n```sh\n(.*?)```", page, re.S)
-        self.run(script.replace("lost=1 survivor=0", f"lost={lost} survivor={survivor}").replace("shard replace", "shard replace --yes"))
-        self.await_health()
-        self.expect_data()
-
-    def eventually(self, script: str) -> str:
-        return wait_until(script, lambda: self.run(script) or "done", AssertionError, 90)
-
-    def await_health(self) -> None:
-        self.eventually(self.doctor)
-
-    def expect_data(self, host: str = HOSTS[1]) -> None:
-        assert self.eventually(f"{AS_APP} -h {host} MGET hello a b c").split() == ["world", "1", "2", "3"]
-
-    def await_archived(self, value: str = "last-write", options: str = "") -> None:
-        self.eventually("rm -f rdb; quorumctl export rdb --from s3://backups/quorum --encryption-key deployment/secrets/archive.key"
-                        f" {options} && grep -aq {value} rdb")
-
-
-def members(operator: Operator) -> list[list[str]]:
-    status = json.loads(operator.run("quorumctl status --json"))
-    return [sorted(node["id"] for node in shard["nodes"] if node["member"] == "voter") for shard in status.get("shards", [status])]
 
 
 def test_the_page(build, package, shards):
@@ -114,8 +28,9 @@ def test_the_page(build, package, shards):
         operator.follow("1. Write")
         operator.follow("2. Install")
         assert members(operator) == [HOSTS] * shards
-        assert '"value":"world"' in operator.follow("3. Connect")
-        operator.run(f"{AS_APP} -h 10.0.0.3 MSET a 1 b 2 c 3 z last-write")
+        assert operator.follow("3. Connect") == "OK\n"
+        operator.write_data()
+        operator.start_balancer()
         assert "NOPERM" in operator.run(f"! {AS_APP} -h 10.0.0.3 FLUSHALL 2>&1")
         assert machines.run(HOSTS[2], "sudo quorumctl status --brief").startswith("healthy")
 
@@ -191,12 +106,11 @@ def test_a_deployment_of_0_5_0_is_upgraded(build, package, shards, tmp_path):
         # The old install.sh leaves this data behind, which must not stop the new one.
         operator.run(f"scp build/deb/*.deb {HOSTS[2]}:")
         machines.run(HOSTS[2], "sudo apt install -y ./*.deb; until redis-cli -e SET left behind; do sleep 0.1; done")
-        # Warnings about speed depend on where the test runs.
-        operator.doctor = """quorumctl doctor | awk '/^(warning|problem)/ && !/^warning.*to flush the log/ {
-            print; bad = 1 } END { exit bad || NR == 0 }'"""
+        operator.doctor = DOCTOR_WITHOUT_SPEED
+        operator.replacements[f" --load-balancer {BALANCER}"] = ""
         for step in ("1. Write", "2. Install", "3. Connect"):
             operator.follow(step)
-        operator.run(f"{AS_APP} -h 10.0.0.3 MSET a 1 b 2 c 3 z last-write")
+        operator.write_data()
         operator.await_archived()
         assert levels() == {6}
         secrets = operator.run("cat deployment/secrets/* deployment/ca.crt")
@@ -215,6 +129,8 @@ def test_a_deployment_of_0_5_0_is_upgraded(build, package, shards, tmp_path):
 
         state = "systemctl show -p MainPID 'quorum@*' | sort; sudo sha256sum /etc/quorum-deployment/{node.crt,install.sh}"
         before = machines.run(HOSTS[2], state).split("\n")
+        operator.apply(f"quorumctl init --load-balancer {BALANCER}")
+        operator.start_balancer()
         operator.change("Renew")
         changed = [line.split("/")[-1] for line in machines.run(HOSTS[2], state).split("\n") if line not in before]
         assert changed == ["node.crt", "install.sh"]

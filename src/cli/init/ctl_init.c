@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/slot_set.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
+#include "cli/init/init_clients.h"
 #include "cli/init/init_files.h"
 #include "cli/init/init_folders.h"
 #include "cli/init/init_standby.h"
@@ -18,6 +20,7 @@ enum action {
     ADD_MACHINE,
     REMOVE_MACHINE,
     ADD_SHARD,
+    REMOVE_SHARD,
     ADD_STANDBY,
     FAIL_OVER,
     SWITCH_OVER,
@@ -34,32 +37,22 @@ struct job {
     struct slice hosts[INIT_MACHINES_MAX];
     uint32_t hosts_count;
     struct init_plan plan;
+    struct init_plan former; /* before this command */
     struct init_machine removed;
+    uint32_t removed_shard;
     struct init_secrets secrets;
     char error[CTL_ERROR_BYTES];
 };
 
 /* ---- The command line ---- */
 
-/* Returns the text before the first comma, and removes it. */
-static struct slice take_item(struct slice *list)
-{
-    const uint8_t *comma = list->size == 0 ? NULL : memchr(list->bytes, ',', list->size);
-    const size_t size = comma == NULL ? list->size : (size_t)(comma - list->bytes);
-    const struct slice item = slice_of(list->bytes, size);
-    *list = comma == NULL ? SLICE_LITERAL("") : slice_of(comma + 1, list->size - size - 1);
-    return item;
-}
-
 static void read_arguments(struct job *job)
 {
-    static const char *const words[] = {[ADD_MACHINE] = "add-machine",
-                                        [REMOVE_MACHINE] = "remove-machine",
-                                        [ADD_SHARD] = "add-shard",
-                                        [ADD_STANDBY] = "add-standby",
-                                        [FAIL_OVER] = "fail-over",
-                                        [SWITCH_OVER] = "switch-over",
-                                        [RENEW] = "renew"};
+    static const char *const words[] = {
+        [ADD_MACHINE] = "add-machine", [REMOVE_MACHINE] = "remove-machine",
+        [ADD_SHARD] = "add-shard",     [REMOVE_SHARD] = "remove-shard",
+        [ADD_STANDBY] = "add-standby", [FAIL_OVER] = "fail-over",
+        [SWITCH_OVER] = "switch-over", [RENEW] = "renew"};
     const struct ctl_options *options = job->options;
     job->action = options->arguments_count == 0 ? REWRITE : CREATE;
     for (enum action i = ADD_MACHINE; i <= RENEW && options->arguments_count > 0; i++) {
@@ -68,7 +61,7 @@ static void read_arguments(struct job *job)
     for (int i = job->action != CREATE; i < options->arguments_count; i++) {
         for (struct slice list = slice_of_string(options->arguments[i]);
              list.size > 0 && job->hosts_count < INIT_MACHINES_MAX;) {
-            job->hosts[job->hosts_count++] = take_item(&list);
+            job->hosts[job->hosts_count++] = init_take_item(&list);
         }
     }
 }
@@ -95,7 +88,7 @@ static const char *place(struct job *job, uint64_t shards)
     struct slice zones = slice_of_string(job->options->zones);
     const bool has_zones = zones.size > 0;
     for (uint32_t i = 0; i < job->hosts_count; i++) {
-        const struct slice zone = take_item(&zones);
+        const struct slice zone = init_take_item(&zones);
         struct init_machine *machine;
         if (has_zones && (zone.size == 0 || (i + 1 == job->hosts_count && zones.size > 0))) {
             return "--zones needs one zone for each host, in the same order";
@@ -115,17 +108,21 @@ static const char *add_shards(struct job *job)
 {
     struct init_plan *plan = &job->plan;
     const uint64_t count = job->options->shards == 0 ? 1 : job->options->shards;
-    if (count > LIMIT_SHARDS - plan->shards_count) {
+    if (count > LIMIT_SHARDS - init_plan_count_shards(plan)) {
         return "a cluster may have 64 shards at most";
     }
-    const uint64_t shards = first_shards(count) << plan->shards_count;
+    uint64_t shards = 0;
+    for (uint64_t i = 0; i < count; i++) { /* The cluster also takes the lowest free numbers. */
+        shards |= plan->removed_shards != 0 ? plan->removed_shards & -plan->removed_shards
+                                            : UINT64_C(1) << plan->shards_count++;
+        plan->removed_shards &= ~shards;
+    }
     if (job->hosts_count == 0 && !job->is_new) {
         for (; job->hosts_count < init_plan_count_members(plan, 0); job->hosts_count++) {
             job->hosts[job->hosts_count] =
                 slice_of_string(init_plan_member(plan, 0, job->hosts_count)->host);
         }
     }
-    plan->shards_count += (uint32_t)count;
     return place(job, shards);
 }
 
@@ -133,8 +130,9 @@ static const char *add_shards(struct job *job)
 static const char *compare(struct job *job)
 {
     struct init_plan *plan = &job->plan;
-    bool is_same = job->hosts_count == plan->machines_count &&
-                   (job->options->shards == 0 || job->options->shards == plan->shards_count);
+    bool is_same =
+        job->hosts_count == plan->machines_count &&
+        (job->options->shards == 0 || job->options->shards == init_plan_count_shards(plan));
     for (uint32_t i = 0; i < job->hosts_count; i++) {
         is_same &= init_plan_find(plan, job->hosts[i]) == &plan->machines[i];
     }
@@ -148,7 +146,7 @@ static const char *compare(struct job *job)
 static const char *add_machines(struct job *job)
 {
     const struct init_plan *plan = &job->plan;
-    const uint64_t all = first_shards(plan->shards_count);
+    const uint64_t all = first_shards(plan->shards_count) & ~plan->removed_shards;
     struct slot_set numbers = {{0}};
     struct slot_range beyond;
     const uint32_t known = plan->machines_count;
@@ -160,7 +158,8 @@ static const char *add_machines(struct job *job)
     }
     if (job->options->new_shard != NULL) {
         return slot_set_parse(slice_of_string(job->options->new_shard), &numbers) &&
-                       !slot_set_next_range(&numbers, plan->shards_count, &beyond)
+                       !slot_set_next_range(&numbers, plan->shards_count, &beyond) &&
+                       (numbers.words[0] & ~all) == 0
                    ? place(job, numbers.words[0])
                    : "--shard takes the numbers of existing shards, such as 0,2";
     }
@@ -184,6 +183,21 @@ static const char *remove_machine(struct job *job)
     }
     job->removed = *machine;
     init_plan_remove(&job->plan, machine);
+    return NULL;
+}
+
+static const char *remove_shard(struct job *job)
+{
+    uint64_t shard;
+    if (job->hosts_count != 1 || !number_parse_uint64(job->hosts[0], &shard) ||
+        shard >= job->plan.shards_count || (job->plan.removed_shards >> shard & 1) != 0) {
+        return "remove-shard takes the number of one of the deployment's shards";
+    }
+    if (shard == 0) {
+        return "shard 0 keeps the cluster's catalog, and cannot be removed";
+    }
+    job->removed_shard = (uint32_t)shard;
+    init_plan_remove_shard(&job->plan, job->removed_shard);
     return NULL;
 }
 
@@ -211,6 +225,8 @@ static const char *act(struct job *job)
         return remove_machine(job);
     case ADD_SHARD:
         return add_shards(job);
+    case REMOVE_SHARD:
+        return remove_shard(job);
     case RENEW:
     case REWRITE:
         break;
@@ -239,11 +255,19 @@ static const char *change(struct job *job)
                "'quorumctl init 10.0.0.1 10.0.0.2 10.0.0.3', or give its directory with --to DIR";
     }
     if (job->action == CREATE && is_mistyped_action(options->arguments[0])) {
-        return blame(job, slice_of_string(options->arguments[0]),
-                     "the actions are add-machine, remove-machine, add-shard, add-standby, "
-                     "fail-over, switch-over and renew");
+        return blame(
+            job, slice_of_string(options->arguments[0]),
+            "the actions are add-machine, remove-machine, add-shard, remove-shard, add-standby, "
+            "fail-over, switch-over and renew");
     }
     const char *problem = job->is_new ? NULL : init_plan_check(&job->plan);
+    job->former = job->plan;
+    if (problem == NULL && options->balancer != NULL) {
+        problem = init_plan_set_balancer(&job->plan, slice_of_string(options->balancer));
+    }
+    if (problem == NULL && options->clients != NULL) {
+        problem = init_plan_set_clients(&job->plan, slice_of_string(options->clients));
+    }
     if (problem == NULL && options->memory != NULL) {
         problem = init_plan_set_memory(&job->plan, slice_of_string(options->memory));
     }
@@ -307,6 +331,77 @@ static void put_removal(const struct job *job, struct buf *out)
     buf_append_format(out, "%s\n", job->removed.host);
 }
 
+static void put_profile(const struct job *job, struct buf *out)
+{
+    buf_append_format(out, "    export QUORUMCTL_PROFILE=%s",
+                      job->directory[0] == '/' ? "" : "\"$PWD\"/");
+    put_path(job, "profile", out);
+}
+
+/* The commands name the shard by an address, because a restore closes gaps in the numbers. */
+static void put_shard_removal(const struct job *job, struct buf *out)
+{
+    const uint32_t shard = job->removed_shard;
+    buf_append_format(out, "\nMove the shard's keys away and remove it, unless you have done so. "
+                           "Then stop its nodes:\n\n");
+    put_profile(job, out);
+    for (int is_drained = 0; is_drained < 2; is_drained++) {
+        buf_append_format(out, "\n    quorumctl shard %s '", is_drained ? "remove" : "drain");
+        init_machine_put_address(init_plan_member(&job->former, shard, 0), INIT_RAFT_PORT + shard,
+                                 out);
+        buf_append_format(out, "' &&");
+    }
+    buf_append_format(out, "\n    for host in");
+    for (uint32_t i = 0; i < init_plan_count_members(&job->former, shard); i++) {
+        buf_append_format(out, " %s", init_plan_member(&job->former, shard, i)->host);
+    }
+    buf_append_format(out, "; do\n        scp ");
+    put_path(job, "retire-shard.sh", out);
+    buf_append_format(out,
+                      " \"[$host]:\"\n        ssh -t $host \"sudo ./retire-shard.sh %u && "
+                      "rm retire-shard.sh\"\n    done\n",
+                      shard);
+}
+
+/* A new node adds itself, but one that was removed earlier waits for this. */
+static void put_additions(struct job *job, struct buf *out)
+{
+    for (uint32_t i = 0; i < job->plan.machines_count; i++) {
+        const struct init_machine *machine = &job->plan.machines[i];
+        const struct init_machine *former =
+            init_plan_find(&job->former, slice_of_string(machine->host));
+        for (uint32_t shard = 0; shard < job->plan.shards_count; shard++) {
+            if (init_machine_has(machine, shard) &&
+                (former == NULL || !init_machine_has(former, shard))) {
+                buf_append_format(out, "\n    quorumctl add %s '", machine->id);
+                init_machine_put_address(machine, INIT_RAFT_PORT + shard, out);
+                buf_append_format(out, "' -h %s -p %u%s",
+                                  init_plan_member(&job->former, shard, 0)->host,
+                                  INIT_REDIS_PORT + shard, machine->is_standby ? " --learner" : "");
+            }
+        }
+    }
+}
+
+static void put_restarts(const struct init_plan *plan, struct buf *out)
+{
+    buf_append_format(out,
+                      "\nCluster mode changes when a node restarts. First give applications the "
+                      "addresses below. Then run:\n\n    for node in");
+    for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
+        for (uint32_t i = 0; i < init_plan_count_members(plan, shard); i++) {
+            buf_append_format(out, " %s/%u", init_plan_member(plan, shard, i)->host, shard);
+        }
+    }
+    buf_append_format(
+        out,
+        "; do\n        ssh -t ${node%%/*} sudo systemctl restart quorum@${node#*/} || break\n"
+        "        until quorumctl ping --ready -h ${node%%/*} -p $((%d + ${node#*/})); do sleep 1; "
+        "done\n"
+        "    done\n",
+        INIT_REDIS_PORT);
+}
+
 /* Returns a zone whose loss would leave the shard without a majority, or NULL. */
 static const char *find_crowded_zone(const struct init_plan *plan, uint32_t shard)
 {
@@ -330,7 +425,7 @@ static void put_notes(const struct job *job, struct buf *out)
     const struct slice aws = buf_slice(&job->secrets.aws);
     for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
         const uint32_t count = init_plan_count_voters(plan, shard);
-        if (count < 3) {
+        if (count > 0 && count < 3) {
             buf_append_format(
                 out, "Note: a shard on %u machine%s tolerates no failure. Three tolerate one.\n",
                 count, count == 1 ? "" : "s");
@@ -362,13 +457,14 @@ static void put_notes(const struct job *job, struct buf *out)
     }
 }
 
-static void print_steps(const struct job *job)
+static void print_steps(struct job *job)
 {
     const struct init_plan *plan = &job->plan;
+    const uint32_t shards_count = init_plan_count_shards(plan);
     struct buf out = {0};
     buf_append_format(&out, "Wrote %s: %u machine%s, %u shard%s.\n", job->directory,
-                      plan->machines_count, plan->machines_count == 1 ? "" : "s",
-                      plan->shards_count, plan->shards_count == 1 ? "" : "s");
+                      plan->machines_count, plan->machines_count == 1 ? "" : "s", shards_count,
+                      shards_count == 1 ? "" : "s");
     if (job->is_new) {
         buf_append_format(
             &out, "Keep a copy in a safe place. It has all secrets, and the key of the archive.\n");
@@ -380,24 +476,22 @@ static void print_steps(const struct job *job)
     }
     if (job->action == REMOVE_MACHINE) {
         put_removal(job, &out);
+    } else if (job->action == REMOVE_SHARD) {
+        put_shard_removal(job, &out);
     }
     put_install(job, &out);
-    buf_append_format(&out, "    export QUORUMCTL_PROFILE=%s",
-                      job->directory[0] == '/' ? "" : "\"$PWD\"/");
-    put_path(job, "profile", &out);
-    if (plan->shards_count > 1 && (job->action == CREATE || job->action == ADD_SHARD)) {
-        buf_append_format(&out, "\n    quorumctl rebalance --wait-for-shards %u",
-                          plan->shards_count);
+    put_profile(job, &out);
+    if (shards_count > 1 && (job->action == CREATE || job->action == ADD_SHARD)) {
+        buf_append_format(&out, "\n    quorumctl rebalance --wait-for-shards %u", shards_count);
+    } else if (job->action == ADD_MACHINE || job->action == ADD_STANDBY) {
+        put_additions(job, &out);
     }
     buf_append_format(&out, "%s\n    quorumctl doctor\n",
                       job->has_moved_archive ? "\n    quorumctl backup --forget" : "");
-    if (job->is_new) {
-        buf_append_format(
-            &out,
-            "\nApplications connect with TLS to port %d of these machines. They trust ca.crt,\n"
-            "and log in as the user app with secrets/app-password. See docs/production.md.\n",
-            INIT_REDIS_PORT);
+    if (!job->is_new && plan->has_cluster_clients != job->former.has_cluster_clients) {
+        put_restarts(plan, &out);
     }
+    init_clients_put_urls(plan, &out);
     if (job->action == FAIL_OVER) {
         buf_append_format(
             &out, "\nThe nodes have no leader until you recover them. See docs/standby.md.\n");
@@ -450,7 +544,7 @@ static bool write_all(struct job *job)
     bool is_done = init_secrets_load(job->directory, plan, job->is_new, &job->secrets);
     for (uint32_t i = 0; i < plan->machines_count && is_done; i++) {
         is_done = init_secrets_certify(job->directory, &job->secrets, &plan->machines[i],
-                                       job->action == RENEW);
+                                       plan->balancer, job->action == RENEW);
     }
     job->plan.revision++;
     init_plan_write(plan, &text);
@@ -485,12 +579,14 @@ const struct ctl_command ctl_command_init = {
     .name = "init",
     .summary = "write the configuration, certificates and secrets of a deployment",
     .usage = "HOST... [--shards COUNT] [--zones LIST] [--memory SIZE]\n"
-             "                      [--archive LOCATION] [--to DIR]\n"
+             "                      [--archive LOCATION] [--load-balancer LIST]\n"
+             "                      [--clients LIST] [--to DIR]\n"
              "       quorumctl init add-machine HOST... [--shard LIST] [--zones LIST]\n"
              "       quorumctl init add-shard [HOST...] [--shards COUNT] [--zones LIST]\n"
              "       quorumctl init add-standby HOST... [--shard LIST] [--zones LIST]\n"
              "       quorumctl init fail-over | switch-over\n"
              "       quorumctl init remove-machine HOST\n"
+             "       quorumctl init remove-shard NUMBER\n"
              "       quorumctl init [renew]",
     .help = "Writes a folder for each machine, with its configuration, certificate and\n"
             "secrets, and the script install.sh that installs them. It also writes a profile\n"
@@ -508,22 +604,33 @@ const struct ctl_command ctl_command_init = {
             "                      machines write an encrypted continuous archive. For S3,\n"
             "                      the AWS_ variables of this command are saved in\n"
             "                      secrets/aws.env, unless that file exists\n"
+            "  --load-balancer LIST\n"
+            "                      the names or addresses of a load balancer, or none. Adds\n"
+            "                      them to the certificates, and writes haproxy/haproxy.cfg,\n"
+            "                      which uses the ports 7379+N. A certificate keeps its other\n"
+            "                      names until you delete the machine's node.crt\n"
+            "  --clients LIST      clients that fail over by themselves, or none: sentinel\n"
+            "                      (port 26379; one shard only), cluster (Redis Cluster; other\n"
+            "                      clients then use the ports 7379+N)\n"
             "  --to DIR            the deployment's directory; default: deployment\n\n"
-            "Later runs change the deployment in DIR, and also take --memory and --archive.\n"
-            "Afterwards, install the folders again.\n\n"
+            "Later runs change the deployment in DIR, and also take --memory, --archive,\n"
+            "--load-balancer and --clients. Afterwards, install the folders again.\n\n"
             "  add-machine     adds a node on each host to all shards, or to those of --shard\n"
             "  add-shard       adds shards on these hosts, or on those of shard 0\n"
             "  add-standby     adds machines whose nodes are learners; see docs/standby.md\n"
             "  fail-over       drops all machines but the standby, whose nodes become voters\n"
             "  switch-over     exchanges the roles of the standby and the other machines\n"
             "  remove-machine  drops a machine, and prints how to remove its nodes\n"
+            "  remove-shard    drops the shard that the services quorum@NUMBER run, and prints\n"
+            "                  how to move its keys away\n"
             "  renew           renews the machines' certificates, which last two years\n\n"
             "Without arguments, init writes the folders again from DIR/plan and DIR/secrets.\n"
             "docs/production.md shows how to change a password.\n",
     .exits = "0 success; 2 invalid command line; 4 a file cannot be read or\nwritten.",
     .options = CTL_BIT(CTL_OPTION_SHARDS) | CTL_BIT(CTL_OPTION_ZONES) | CTL_BIT(CTL_OPTION_MEMORY) |
                CTL_BIT(CTL_OPTION_ARCHIVE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |
-               CTL_BIT(CTL_OPTION_NEW_SHARD),
+               CTL_BIT(CTL_OPTION_NEW_SHARD) | CTL_BIT(CTL_OPTION_LOAD_BALANCER) |
+               CTL_BIT(CTL_OPTION_CLIENTS),
     .arguments_max = CTL_ARGUMENTS_MAX,
     .run = run,
 };

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "cli/ctl_profile.h"
+#include "cli/init/init_clients.h"
 #include "cli/init/init_files.h"
 
 #define HERE CTL_DEPLOYMENT_DIRECTORY
@@ -17,9 +18,12 @@
 __asm__(".pushsection .rodata\n"
         "init_script_begin: .incbin \"src/cli/init/install.sh\"\n"
         "init_script_end:\n"
+        "init_retire_begin: .incbin \"src/cli/init/retire-shard.sh\"\n"
+        "init_retire_end:\n"
         "init_alerts_begin: .incbin \"conf/prometheus/alerts.yml\"\n"
         "init_alerts_end: .popsection\n");
 extern const uint8_t init_script_begin[], init_script_end[], init_alerts_begin[], init_alerts_end[];
+extern const uint8_t init_retire_begin[], init_retire_end[];
 
 enum { ARCHIVERS = 2, PREFERRED_PRIORITY = 110, NAME_BYTES = 32 };
 
@@ -77,8 +81,12 @@ static void put_membership(struct job *job, const struct init_machine *machine, 
     buf_append_format(out, "\n# Machines that have lost their data must not start a new cluster.\n"
                            "bootstrap-needs-all yes\n");
     if (shard > 0) {
+        uint32_t previous = shard - 1;
+        while (init_plan_count_members(plan, previous) == 0) {
+            previous--;
+        }
         buf_append_format(out, "shard-of ");
-        init_machine_put_address(init_plan_member(plan, shard - 1, 0), INIT_RAFT_PORT + shard - 1,
+        init_machine_put_address(init_plan_member(plan, previous, 0), INIT_RAFT_PORT + previous,
                                  out);
         buf_append_byte(out, '\n');
     }
@@ -110,14 +118,16 @@ static void write_node(struct job *job, const struct init_machine *machine, uint
         INIT_RAFT_PORT + shard, INIT_REDIS_PORT + shard, INIT_HTTPS_PORT + shard,
         INIT_HEALTH_PORT + shard, SECRET(job, INIT_CLUSTER_SECRET),
         SECRET(job, INIT_ADMIN_PASSWORD));
+    init_clients_put_options(job->plan, shard, out);
     if (shard == 0) {
-        buf_append_format(out,
-                          "\n# The first users of the cluster. Change them with ACL SETUSER.\n"
-                          "user app on >%.*s ~* &* +@all -@dangerous +info +sort +sort_ro\n"
-                          "user archiver on >%.*s +info +quorum|shards +quorum|backup\n"
-                          "user monitor on >%.*s +ping +info\n",
-                          SECRET(job, INIT_APP_PASSWORD), SECRET(job, INIT_ARCHIVER_PASSWORD),
-                          SECRET(job, INIT_MONITOR_PASSWORD));
+        buf_append_format(
+            out,
+            "\n# The first users of the cluster. Change them with ACL SETUSER.\n"
+            "user app on >%.*s ~* &* +@all -@dangerous +info +sort +sort_ro +client|list +role\n"
+            "user archiver on >%.*s +info +quorum|shards +quorum|backup\n"
+            "user monitor on >%.*s +ping +info\n",
+            SECRET(job, INIT_APP_PASSWORD), SECRET(job, INIT_ARCHIVER_PASSWORD),
+            SECRET(job, INIT_MONITOR_PASSWORD));
     }
     char name[NAME_BYTES];
     (void)snprintf(name, sizeof(name), "%u.conf", shard);
@@ -162,19 +172,24 @@ static void write_variables(struct job *job, const struct init_machine *machine)
     struct buf *out = &job->text;
     buf_append_format(
         out, GENERATED "REVISION=%llu\nHOST=%s\nID=%s\nSHARDS_COUNT=%u\nMEMORY=%llu\nARCHIVES=%s\n",
-        (unsigned long long)plan->revision, machine->host, machine->id, plan->shards_count,
-        (unsigned long long)plan->memory_bytes,
+        (unsigned long long)plan->revision, machine->host, machine->id,
+        init_plan_count_shards(plan), (unsigned long long)plan->memory_bytes,
         machine - plan->machines < ARCHIVERS && plan->archive[0] != '\0' ? "yes" : "no");
     for (int is_first = 0; is_first < 2; is_first++) {
         buf_append_format(out, "%s=\"", is_first ? "RESTORED_SHARDS" : "SHARDS");
         for (uint32_t shard = 0, count = 0; shard < plan->shards_count; shard++) {
-            if (is_first ? init_plan_member(plan, shard, 0) == machine
-                         : init_machine_has(machine, shard)) {
+            if (init_machine_has(machine, shard) &&
+                (!is_first || init_plan_member(plan, shard, 0) == machine)) {
                 buf_append_format(out, "%s%u", count++ == 0 ? "" : " ", shard);
             }
         }
         buf_append_format(out, "\"\n");
     }
+    buf_append_format(out, "REMOVED_SHARDS=\"");
+    for (uint64_t left = plan->removed_shards; left != 0; left &= left - 1) {
+        buf_append_format(out, " %d", __builtin_ctzll(left));
+    }
+    buf_append_format(out, "\"\n");
     save_text(job, "machine.env");
 }
 
@@ -195,6 +210,10 @@ static void write_machine(struct job *job, const struct init_machine *machine)
     for (uint32_t shard = 0; shard < job->plan->shards_count; shard++) {
         if (init_machine_has(machine, shard)) {
             write_node(job, machine, shard);
+        } else { /* The machine may have had this shard. */
+            char path[PATH_MAX];
+            (void)snprintf(path, sizeof(path), "%s/%s%u.conf", job->directory, job->folder, shard);
+            (void)remove(path);
         }
     }
     if (job->plan->archive[0] != '\0') {
@@ -243,6 +262,14 @@ bool init_folders_write(const char *directory, const struct init_plan *plan,
 {
     struct job job = {.directory = directory, .plan = plan, .secrets = secrets};
     write_profile(&job, init_plan_member(plan, 0, 0));
+    if (plan->removed_shards != 0) {
+        save(&job, "retire-shard.sh", between(init_retire_begin, init_retire_end));
+    }
+    if (plan->balancer[0] != '\0') {
+        buf_append_format(&job.text, GENERATED);
+        init_clients_put_haproxy(plan, &job.text);
+        save_text(&job, "haproxy/haproxy.cfg");
+    }
     write_prometheus(&job);
     for (uint32_t i = 0; i < plan->machines_count; i++) {
         write_machine(&job, &plan->machines[i]);

@@ -14,6 +14,15 @@
 
 enum { NODE_MB_MIN = 128 };
 
+struct slice init_take_item(struct slice *list)
+{
+    const uint8_t *comma = list->size == 0 ? NULL : memchr(list->bytes, ',', list->size);
+    const size_t size = comma == NULL ? list->size : (size_t)(comma - list->bytes);
+    const struct slice item = slice_of(list->bytes, size);
+    *list = comma == NULL ? SLICE_LITERAL("") : slice_of(comma + 1, list->size - size - 1);
+    return item;
+}
+
 void init_machine_put_address(const struct init_machine *machine, uint32_t port, struct buf *out)
 {
     buf_append_format(out, strchr(machine->host, ':') != NULL ? "[%s]:%u" : "%s:%u", machine->host,
@@ -165,6 +174,53 @@ uint32_t init_plan_count_voters(const struct init_plan *plan, uint32_t shard)
     return count;
 }
 
+const char *init_plan_set_balancer(struct init_plan *plan, struct slice names)
+{
+    size_t size = 0;
+    plan->balancer[0] = '\0';
+    if (slice_is_word(names, "none")) {
+        return NULL;
+    }
+    do {
+        char name[INIT_HOST_BYTES];
+        if (!normalize(init_take_item(&names), name) || check_host(name) != NULL) {
+            return "give the load balancer's host names or IP addresses, separated by commas and "
+                   "without a port, or none";
+        }
+        size += (size_t)snprintf(plan->balancer + size, INIT_BALANCER_BYTES - size, "%s%s",
+                                 size == 0 ? "" : ",", name);
+    } while (names.size > 0 && size < INIT_BALANCER_BYTES);
+    return size < INIT_BALANCER_BYTES ? NULL
+                                      : "the load balancer's names may have 1023 bytes in total";
+}
+
+const char *init_plan_set_clients(struct init_plan *plan, struct slice kinds)
+{
+    plan->has_sentinel_clients = plan->has_cluster_clients = false;
+    do {
+        const struct slice kind = init_take_item(&kinds);
+        if (slice_is_word(kind, "sentinel")) {
+            plan->has_sentinel_clients = true;
+        } else if (slice_is_word(kind, "cluster")) {
+            plan->has_cluster_clients = true;
+        } else if (!slice_is_word(kind, "none")) {
+            return "the clients are sentinel, cluster, both with a comma, or none";
+        }
+    } while (kinds.size > 0);
+    return NULL;
+}
+
+void init_plan_remove_shard(struct init_plan *plan, uint32_t shard)
+{
+    plan->removed_shards |= UINT64_C(1) << shard;
+    for (uint32_t i = plan->machines_count; i-- > 0;) {
+        plan->machines[i].shards &= ~plan->removed_shards;
+        if (plan->machines[i].shards == 0) {
+            init_plan_remove(plan, &plan->machines[i]);
+        }
+    }
+}
+
 uint32_t init_plan_count_members(const struct init_plan *plan, uint32_t shard)
 {
     uint32_t count = 0;
@@ -212,8 +268,16 @@ static const char *check_machine(const struct init_plan *plan, const struct init
 const char *init_plan_check(const struct init_plan *plan)
 {
     const char *problem = plan->shards_count == 0 ? "the plan has no shard" : NULL;
+    if (plan->has_sentinel_clients && init_plan_count_shards(plan) > 1) {
+        return "Sentinel clients work only with one shard; use --clients cluster, or --clients "
+               "none "
+               "with --load-balancer";
+    }
     for (uint32_t i = 0; i < plan->shards_count && problem == NULL; i++) {
         const uint32_t count = init_plan_count_members(plan, i);
+        if (i > 0 && (plan->removed_shards >> i & 1) != 0) {
+            continue;
+        }
         problem = count == 0 ? "a shard would have no machine; add another one first"
                   : init_plan_count_voters(plan, i) == 0
                       ? "a shard would have only standby machines; use switch-over or fail-over to "
@@ -240,6 +304,8 @@ static const char *take_shard(struct init_plan *plan, const struct config_words 
         }
         machine->shards |= UINT64_C(1) << plan->shards_count;
     }
+    plan->removed_shards |= (uint64_t)slice_is_word(words->items[0], "removed-shard")
+                            << plan->shards_count;
     plan->shards_count++;
     return NULL;
 }
@@ -248,7 +314,8 @@ static const char *take_line(const struct config_words *words, void *context)
 {
     const struct slice *items = words->items;
     struct init_machine *machine;
-    if (slice_is_word(items[0], "shard")) {
+    if (slice_is_word(items[0], "shard") ||
+        (slice_is_word(items[0], "removed-shard") && words->count == 1)) {
         return take_shard(context, words);
     }
     const bool is_standby = slice_is_word(items[0], "standby");
@@ -269,9 +336,16 @@ static const char *take_line(const struct config_words *words, void *context)
     if (slice_is_word(items[0], "memory") && words->count == 2) {
         return init_plan_set_memory(context, items[1]);
     }
+    if (slice_is_word(items[0], "load-balancer") && words->count == 2) {
+        return init_plan_set_balancer(context, items[1]);
+    }
+    if (slice_is_word(items[0], "clients") && words->count == 2) {
+        return init_plan_set_clients(context, items[1]);
+    }
     return slice_is_word(items[0], "archive") && words->count == 2
                ? init_plan_set_archive(context, items[1])
-               : "expected memory SIZE, archive LOCATION, machine HOST [ZONE] or shard HOST...";
+               : "expected memory SIZE, archive LOCATION, load-balancer LIST, clients LIST, "
+                 "machine HOST [ZONE] or shard HOST...";
 }
 
 bool init_plan_parse(struct slice text, const char *path, struct init_plan *out)
@@ -290,13 +364,23 @@ void init_plan_write(const struct init_plan *plan, struct buf *out)
     if (plan->archive[0] != '\0') {
         buf_append_format(out, "archive %s\n", plan->archive);
     }
+    if (plan->balancer[0] != '\0') {
+        buf_append_format(out, "load-balancer %s\n", plan->balancer);
+    }
+    if (plan->has_sentinel_clients || plan->has_cluster_clients) {
+        buf_append_format(out, "clients %s\n",
+                          !plan->has_cluster_clients   ? "sentinel"
+                          : plan->has_sentinel_clients ? "sentinel,cluster"
+                                                       : "cluster");
+    }
     for (uint32_t i = 0; i < plan->machines_count; i++) {
         const struct init_machine *machine = &plan->machines[i];
         buf_append_format(out, "%s %s%s%s\n", machine->is_standby ? "standby" : "machine",
                           machine->host, machine->zone[0] == '\0' ? "" : " ", machine->zone);
     }
     for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
-        buf_append_format(out, "shard");
+        buf_append_format(out,
+                          (plan->removed_shards >> shard & 1) != 0 ? "removed-shard" : "shard");
         for (uint32_t i = 0; i < init_plan_count_members(plan, shard); i++) {
             buf_append_format(out, " %s", init_plan_member(plan, shard, i)->host);
         }

@@ -5,9 +5,12 @@
  *     revision NUMBER          counts the runs of init, so that install.sh notices an old folder
  *     memory BYTES             of each machine
  *     archive LOCATION
+ *     load-balancer NAME,...
+ *     clients KIND,...         sentinel, cluster
  *     machine HOST [ZONE]
  *     standby HOST [ZONE]      a machine whose nodes are learners
  *     shard HOST...            the first such line is shard 0
+ *     removed-shard            stands for a shard, so that later ones keep their numbers
  *
  * Functions that return a text return NULL, or what is wrong with its remedy.
  */
@@ -22,12 +25,19 @@
 /* Shard N uses these ports plus N. */
 enum {
     INIT_REDIS_PORT = 6379,
+    INIT_PLAIN_PORT = 7379,
     INIT_HEALTH_PORT = 8001,
     INIT_HTTPS_PORT = 8443,
-    INIT_RAFT_PORT = 9001
+    INIT_RAFT_PORT = 9001,
+    INIT_SENTINEL_PORT = 26379
 };
 
-enum { INIT_MACHINES_MAX = 256, INIT_HOST_BYTES = 254, INIT_ARCHIVE_BYTES = 1024 };
+enum {
+    INIT_MACHINES_MAX = 256,
+    INIT_HOST_BYTES = 254,
+    INIT_ARCHIVE_BYTES = 1024,
+    INIT_BALANCER_BYTES = 1024
+};
 
 struct init_machine {
     char host[INIT_HOST_BYTES];
@@ -41,16 +51,29 @@ struct init_machine {
 struct init_plan {
     struct init_machine machines[INIT_MACHINES_MAX];
     uint32_t machines_count;
-    uint32_t shards_count;
+    uint32_t shards_count;   /* including the removed ones */
+    uint64_t removed_shards; /* a bit for each; they have no machines */
     uint64_t revision;
-    uint64_t memory_bytes;            /* 0: all of it */
-    char archive[INIT_ARCHIVE_BYTES]; /* "": none */
+    uint64_t memory_bytes;              /* 0: all of it */
+    char archive[INIT_ARCHIVE_BYTES];   /* "": none */
+    char balancer[INIT_BALANCER_BYTES]; /* its names, separated by commas; "": none */
+    bool has_sentinel_clients;
+    bool has_cluster_clients;
 };
 
 static inline bool init_machine_has(const struct init_machine *machine, uint32_t shard)
 {
     return (machine->shards >> shard & 1) != 0;
 }
+
+/* The number of shards, without the removed ones. */
+static inline uint32_t init_plan_count_shards(const struct init_plan *plan)
+{
+    return plan->shards_count - (uint32_t)__builtin_popcountll(plan->removed_shards);
+}
+
+/* Returns the text before the first comma, and removes it. */
+struct slice init_take_item(struct slice *list);
 
 /* Appends HOST:PORT. */
 void init_machine_put_address(const struct init_machine *machine, uint32_t port, struct buf *out);
@@ -65,6 +88,12 @@ void init_plan_remove(struct init_plan *plan, struct init_machine *machine);
 
 const char *init_plan_set_memory(struct init_plan *plan, struct slice size);
 const char *init_plan_set_archive(struct init_plan *plan, struct slice location);
+/* Both take a list with commas, or "none". */
+const char *init_plan_set_balancer(struct init_plan *plan, struct slice names);
+const char *init_plan_set_clients(struct init_plan *plan, struct slice kinds);
+
+/* Also drops the machines that have no other shard. */
+void init_plan_remove_shard(struct init_plan *plan, uint32_t shard);
 
 /* Moves the standby machines to the end, so that a shard's first members are its voters. */
 void init_plan_sort(struct init_plan *plan);

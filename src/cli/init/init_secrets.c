@@ -170,29 +170,36 @@ static bool is_certified(const char *directory, const char *name, const char *ke
 }
 
 bool init_secrets_certify(const char *directory, const struct init_secrets *secrets,
-                          const struct init_machine *machine, bool renews)
+                          const struct init_machine *machine, const char *aliases, bool renews)
 {
     char key_name[PATH_MAX];
     char name[PATH_MAX];
     (void)snprintf(key_name, sizeof(key_name), "machines/%s/node.key", machine->host);
     (void)snprintf(name, sizeof(name), "machines/%s/node.crt", machine->host);
-    if (!renews && is_certified(directory, name, key_name, machine->host)) {
+    char hosts[INIT_HOST_BYTES + INIT_BALANCER_BYTES];
+    (void)snprintf(hosts, sizeof(hosts), "%s,%s", machine->host, aliases);
+    if (!renews && is_certified(directory, name, key_name, hosts)) {
         return true;
     }
     struct buf key = {0};
     struct buf ca_key = {0};
+    struct buf former = {0};
     const bool is_done =
+        (!is_certified(directory, name, key_name, machine->host) ||
+         init_files_read(directory, name, &former)) &&
         init_files_read(directory, CA_KEY, &ca_key) && create(directory, key_name, tls_issue_key) &&
         init_files_read(directory, key_name, &key) &&
         issue(directory, name,
               &(struct tls_request){.name = machine->id,
-                                    .host = machine->host,
+                                    .host = hosts,
+                                    .former = buf_slice(&former),
                                     .days = INIT_CERTIFICATE_DAYS,
                                     .key = buf_slice(&key),
                                     .ca_certificate = buf_slice(&secrets->ca_certificate),
                                     .ca_key = buf_slice(&ca_key)});
     buf_deinit(&key);
     buf_deinit(&ca_key);
+    buf_deinit(&former);
     return is_done;
 }
 

@@ -29,9 +29,10 @@ MUST_CHECK bool init_secrets_load(const char *directory, const struct init_plan 
                                   struct init_secrets *out);
 
 /* Creates a machine's key and certificate where they are missing. renews: it replaces the
- * certificate. */
+ * certificate. aliases are further hosts, separated by commas; the former ones stay too. */
 MUST_CHECK bool init_secrets_certify(const char *directory, const struct init_secrets *secrets,
-                                     const struct init_machine *machine, bool renews);
+                                     const struct init_machine *machine, const char *aliases,
+                                     bool renews);
 
 void init_secrets_deinit(struct init_secrets *secrets);
 

@@ -9,7 +9,7 @@
 # another node that has data, the script changes nothing, and prints how to move the data.
 #
 # machine.env sets REVISION, HOST, ID, SHARDS (those on this machine), SHARDS_COUNT (of the cluster), MEMORY
-# (bytes for all nodes; 0: by the machine's), ARCHIVES (whether the archiver runs here) and
+# (bytes for all nodes; 0: by the machine's), ARCHIVES (whether the archiver runs here), REMOVED_SHARDS and
 # RESTORED_SHARDS (those that begin on this machine after a restore).
 # shellcheck disable=SC1091,SC2153 # the variables of machine.env and archive.env
 set -eu
@@ -271,7 +271,9 @@ restore() { # options...
         draft=$(data_of "$shard").restoring
         [ ! -e "$draft/raft.db" ] || rm -r "$draft"
         install -d -m 700 -o quorum -g quorum "$draft"
-        place=--shard=$shard/$SHARDS_COUNT
+        position=$shard
+        for removed in $REMOVED_SHARDS; do position=$((position - (removed < shard))); done
+        place=--shard=$position/$SHARDS_COUNT
         [ "$SHARDS_COUNT" != 1 ] || place=
         # Its advice on starting a node does not apply here.
         output=$(set -a && . $target/archive.env && cd / && runuser -u quorum -- "$quorumctl" restore "$ARCHIVE" "$draft" \

@@ -31,6 +31,7 @@ struct job {
     enum goal goal;
     enum measure by;
     uint32_t shard;        /* to drain, to move to, or to remove */
+    const char *address;   /* the Raft address that names that shard, or NULL */
     struct slot_set slots; /* to move */
     uint64_t named;        /* a bit for each shard that the command line names */
     uint64_t excluded;
@@ -97,6 +98,23 @@ static enum ctl_exit check_shards(const struct job *job)
     return CTL_OK;
 }
 
+static bool find_shard_at_address(struct job *job)
+{
+    const struct ctl_shards *view = &job->link.view;
+    for (const struct ctl_shard *shard = view->shards; shard != view->shards + view->count;
+         shard++) {
+        for (uint32_t i = 0; i < shard->nodes_count; i++) {
+            if (strcmp(shard->nodes[i].raft, job->address) == 0) {
+                job->shard = shard->number;
+                job->named |= UINT64_C(1) << job->shard;
+                job->excluded |= (uint64_t)(job->goal == GOAL_DRAIN) << job->shard;
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static enum ctl_exit reach_cluster(struct job *job)
 {
     if (ctl_options_has(job->options, CTL_OPTION_WAIT_FOR_SHARDS)) {
@@ -115,6 +133,11 @@ static enum ctl_exit reach_cluster(struct job *job)
     if (job->link.view.standing == CTL_STANDING_ALONE && job->goal != GOAL_EVEN) {
         return shard_complain(
             "the cluster is not sharded. To add a shard, start its nodes with --shard-of");
+    }
+    if (job->address != NULL && !find_shard_at_address(job)) {
+        return shard_complain(
+            "no shard has a node with the Raft address %s; quorumctl shards lists the shards",
+            job->address);
     }
     return check_shards(job);
 }
@@ -451,19 +474,24 @@ static const char *read_shards(const struct ctl_options *options, struct job *jo
 {
     uint64_t number = 0;
     const char *text = options->arguments[options->arguments_count - 1];
-    if (!number_parse_uint64(slice_of_string(text), &number) || number >= LIMIT_SHARDS ||
-        options->to >= LIMIT_SHARDS) {
+    job->address = strchr(text, ':') != NULL ? text : NULL;
+    if ((job->address == NULL && !number_parse_uint64(slice_of_string(text), &number)) ||
+        number >= LIMIT_SHARDS || options->to >= LIMIT_SHARDS) {
         return "a shard is a number from 0 to 63, as quorumctl shards lists it";
     }
-    job->shard = (uint32_t)number;
-    job->named = UINT64_C(1) << number;
-    job->excluded = job->goal == GOAL_DRAIN ? job->named : 0;
+    if (job->address == NULL) {
+        job->shard = (uint32_t)number;
+        job->named = UINT64_C(1) << number;
+        job->excluded = job->goal == GOAL_DRAIN ? job->named : 0;
+    }
     if (!ctl_options_has(options, CTL_OPTION_TO)) {
         return NULL;
     }
     job->named |= UINT64_C(1) << options->to;
     job->excluded = ~(UINT64_C(1) << options->to);
-    return options->to == number ? "--to must name another shard than the drained one" : NULL;
+    return job->address == NULL && options->to == number
+               ? "--to must name another shard than the drained one"
+               : NULL;
 }
 
 static enum ctl_exit run_shard(const struct ctl_options *options)
@@ -551,6 +579,7 @@ const struct ctl_command ctl_command_shard = {
             "                continue. See docs/recovery.md\n"
             "  admit         let the nodes at HOST:PORT serve as their shard, although they\n"
             "                were rejected as a copy. See docs/recovery.md\n\n"
+            "For drain, move and remove, N may be the Raft address of a node of the shard.\n"
             "Slots move as with quorumctl rebalance: the cluster keeps serving, Ctrl-C\n"
             "cancels the running moves, and running the command again continues. See\n"
             "docs/sharding.md.\n\n"
