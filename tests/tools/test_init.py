@@ -4,7 +4,7 @@ import json
 import random
 import ssl
 import subprocess
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
@@ -25,17 +25,20 @@ def contents(place: Path, *patterns: str) -> dict[Path, bytes]:
     return {path: path.read_bytes() for pattern in patterns for path in place.glob(pattern) if path.is_file()}
 
 
-def test_a_cluster_runs_on_the_files_without_a_complaint(build, tmp_path, shards):
-    """Each machine is a loopback address, so its nodes bind only that."""
+def loopback_hosts() -> list[str]:
     network = ".".join(str(random.SystemRandom().randrange(1, 250)) for _ in range(2))
-    hosts = [f"127.{network}.{i}" for i in (1, 2, 3)]
-    init(build, tmp_path, *hosts, "--shards", shards, "--zones", "a,b,c")
-    profile = {"QUORUMCTL_PROFILE": str(tmp_path / "profile")}
+    return [f"127.{network}.{i}" for i in (1, 2, 3)]
+
+
+@contextmanager
+def running(build: Path, place: Path, hosts: list[str], shards: int):
+    """Yields the processes of a deployment. Each machine is a loopback address, so its nodes bind only that."""
+    profile = {"QUORUMCTL_PROFILE": str(place / "profile")}
     with ExitStack() as stack:
         nodes = []
         for host in hosts:
             for shard in range(shards):
-                folder = tmp_path / "machines" / host
+                folder = place / "machines" / host
                 text = (folder / f"{shard}.conf").read_text().replace("/etc/quorum-deployment", str(folder))
                 (folder / f"{shard}.conf").write_text(text)
                 nodes.append(stack.enter_context(subprocess.Popen(
@@ -43,7 +46,14 @@ def test_a_cluster_runs_on_the_files_without_a_complaint(build, tmp_path, shards
                      "--data", folder / f"data-{shard}"], env=environment())))
                 stack.callback(nodes[-1].kill)
         wait_until("the shards have slots", lambda: quorumctl(build, "rebalance", "--wait-for-shards", shards, **profile).returncode == 0)
+        yield nodes
 
+
+def test_a_cluster_runs_on_the_files_without_a_complaint(build, tmp_path, shards):
+    hosts = loopback_hosts()
+    init(build, tmp_path, *hosts, "--shards", shards, "--zones", "a,b,c")
+    profile = {"QUORUMCTL_PROFILE": str(tmp_path / "profile")}
+    with running(build, tmp_path, hosts, shards) as nodes:
         def complaints() -> list[str]:
             """Those about speed and this machine's kernel depend on where the test runs."""
             findings = json.loads(quorumctl(build, "doctor", "--json", **profile).stdout)["findings"]

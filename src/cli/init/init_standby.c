@@ -28,7 +28,7 @@ static uint32_t count_shards_with_standby(const struct init_plan *plan)
 
 const char *init_standby_promote(struct init_plan *plan, bool are_voters_lost)
 {
-    if (count_shards_with_standby(plan) < plan->shards_count) {
+    if (count_shards_with_standby(plan) < init_plan_count_shards(plan)) {
         return "every shard needs a standby machine, which add-standby adds. If you have already "
                "run fail-over, continue with the next step in docs/standby.md";
     }
@@ -45,7 +45,7 @@ const char *init_standby_promote(struct init_plan *plan, bool are_voters_lost)
 void init_standby_put_note(const struct init_plan *plan, struct buf *out)
 {
     const uint32_t count = count_shards_with_standby(plan);
-    if (count > 0 && count < plan->shards_count) {
+    if (count > 0 && count < init_plan_count_shards(plan)) {
         buf_append_format(out, "Note: some shards have no standby, so the cluster cannot fail "
                                "over. Use add-standby with --shard.\n");
     }
