@@ -11,7 +11,7 @@ $(error Quorum builds only on Linux. To run it here, use: docker-compose up -d -
 endif
 
 # The layers, lowest first (tests/tidy checks who may include whom).
-PURE   := base raft kv wire script search command replica client
+PURE   := base raft kv wire script search command replica client archive
 LAYERS_base    := base
 LAYERS_raft    := raft base
 LAYERS_kv      := kv base
@@ -25,13 +25,14 @@ LAYERS_storage := storage raft base
 LAYERS_tls     := tls base
 LAYERS_net     := net tls $(LAYERS_client)
 LAYERS_server  := server net tls storage $(LAYERS_client)
-LAYERS_cli     := cli tls storage $(LAYERS_replica)
+LAYERS_archive := archive $(LAYERS_wire)
+LAYERS_cli     := cli archive tls storage $(LAYERS_replica)
 
 IS_GCC := $(findstring gcc version,$(shell $(CC) -v 2>&1))
 # gcc optimizes the layers of CORE as a whole, which saves a tenth of the server's work. The result is
 # one ordinary object, which all programs share. LTO=0 leaves this step out of a new build tree.
 ifneq ($(and $(filter release,$(MODE)),$(IS_GCC),$(filter-out 0,$(or $(LTO),1))),)
-CORE := $(PURE) tls net
+CORE := $(filter-out archive,$(PURE)) tls net
 # A command passes through dozens of small functions. Inlining more of them saves a twentieth.
 FLAGS_core := -flto -fno-plt --param max-inline-insns-auto=40 --param max-inline-insns-single=150 \
               --param inline-unit-growth=80

@@ -26,7 +26,7 @@ INSTALL_DATA    ?= $(INSTALL) -m 644
 
 # ---- Manual pages and completion, from the programs' own tables ----
 
-LAYERS_manual := manual server cli net tls storage $(LAYERS_client)
+LAYERS_manual := manual server cli archive net tls storage $(LAYERS_client)
 MANUAL        := $(patsubst conf/manual/%,$(BUILD)/manual/%,$(wildcard conf/manual/*))
 PLACES        := bindir sysconfdir localstatedir docdir
 fill_places    = sed $(foreach place,$(PLACES),-e 's|@$(place)@|$($(place))|g')

@@ -132,7 +132,7 @@ coverage:                                ## report the line coverage of the pure
 CHECKER  := $(filter-out %/main.c,$(wildcard tests/linear/*.c))
 $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c) $(CHECKER) \
                       src/cli/data/shard_owners.c) \
-                    $(call archives,$(LAYERS_client))
+                    $(call archives,archive $(LAYERS_client))
 	$(call link,)
 sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3] [COLD=1 or LIVENESS=1]
 	+@$(MAKE_SIM) $(SIM_BUILD)/simulator

@@ -2,8 +2,8 @@
 #include "cli/ctl_text.h"
 
 #include <stdio.h>
-#include <time.h>
 
+#include "archive/log_time.h"
 #include "base/quote.h"
 
 void ctl_text_quote(struct buf *out, struct slice bytes, size_t shown_max)
@@ -24,16 +24,7 @@ void ctl_text_hex(struct buf *out, struct slice bytes)
 
 void ctl_text_time(struct buf *out, int64_t unix_ms)
 {
-    enum { YEAR_MIN = 1970, YEAR_MAX = 9999, YEAR_BASE = 1900 };
-    time_t seconds = (time_t)(unix_ms / 1000);
-    struct tm parts;
-    if (unix_ms < 0 || gmtime_r(&seconds, &parts) == NULL || parts.tm_year > YEAR_MAX - YEAR_BASE) {
-        buf_append_format(out, "%lld", (long long)unix_ms);
-        return;
-    }
-    char text[32];
-    (void)strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &parts);
-    buf_append_format(out, "%s.%03dZ", text, (int)(unix_ms % 1000));
+    log_time_put_date(out, unix_ms);
 }
 
 void ctl_text_bytes(struct buf *out, uint64_t bytes)

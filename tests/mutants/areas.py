@@ -32,7 +32,7 @@ JSON = "command/json/ kv/json/"
 SKETCHES = "command/sketch/"
 SEARCH = "search/ command/search/"
 LENDING = "replica/lend/"
-ARCHIVE = "cli/archive/ */*_archive* replica/archive_*"
+ARCHIVE = "archive/ cli/archive/ */*_archive* replica/archive_*"
 STORE = "cli/store/"
 REPLACE = "replica/replace/ cli/replace/ replica/replace_* client/node_replace*"
 
@@ -86,7 +86,7 @@ COMMANDS = {
     "PYTEST tests/archive/test_repair.py": f"{ARCHIVE} cli/replace/",
     "PYTEST tests/archive/test_bank.py": f"{ARCHIVE} cli/replay/",
     "PYTEST tests/archive/test_stream.py": "*/*_archive* replica/archive_*",
-    "PYTEST tests/shards/test_replace.py": f"{REPLACE} cli/archive/",
+    "PYTEST tests/shards/test_replace.py": f"{REPLACE} cli/archive/ archive/",
     "PYTEST tests/import/test_import_json.py": f"{JSON} cli/import_*",
     "PYTEST tests/import/test_import_indexes.py": f"{SEARCH} cli/import_*",
     "PYTEST tests/export/test_export.py": f"{JSON} {SKETCHES} */*export*",

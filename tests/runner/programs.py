@@ -17,7 +17,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 OLDER_RELEASES = {"0.1.0": "8cfcecd", "0.2.0": "85071259", "0.3.0": "01113e35", "0.4.0": "b946359b"}
 # The unit tests of these directories start no thread and wait for no clock.
-PURE = ("base", "raft", "kv", "wire", "script", "search", "command", "replica", "client", "linear")
+PURE = ("base", "raft", "kv", "wire", "script", "search", "command", "replica", "client", "archive", "linear")
 # CI sanitizes the unit tests of these layers, which parse input and hold the data. The
 # simulator and the fuzz corpora sanitize much of the layers above, but no cli and little storage.
 SANITIZED = ("base", "raft", "kv", "wire", "script", "search", "command")

@@ -1,5 +1,5 @@
-/* archive_contents.c -- writes and reads the objects of archive_tree.h, with their compression. */
-#include "cli/archive/archive_tree.h"
+/* archive_contents.c -- see archive_contents.h. */
+#include "cli/archive/archive_contents.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,10 +8,11 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_downloads.h"
+#include "cli/archive/archive_progress.h"
+#include "cli/store/store_prefetch.h"
 #include "cli/store/store_zstd.h"
 
 enum {
-    MANIFEST_BYTES_MAX = 8 << 20,
     /* Twice the threads, so that one slow download does not leave the others idle. */
     AHEAD_OBJECTS = 2 * STORE_PREFETCH_THREADS,
 };
@@ -27,34 +28,22 @@ static uint64_t contents_bytes_max(const struct archive_tree *tree,
 
 /* ---- Writing ---- */
 
-static bool put_stored(const struct archive_tree *tree, struct archive_object *object,
-                       struct buf *stored)
+static bool put_object(const struct archive_tree *tree, struct archive_object *object,
+                       struct slice bytes, bool compresses)
 {
     char name[ARCHIVE_NAME_BYTES];
-    object->hash = hash_bytes(0, buf_slice(stored));
-    object->size = buf_size(stored);
-    const enum store_outcome outcome = object_store_put_bytes(
-        tree->archive->store, archive_tree_name(tree, object, name), buf_slice(stored));
-    buf_deinit(stored);
+    struct buf compressed = {0};
+    if (compresses) {
+        buf_append_slice(&compressed, ARCHIVE_COMPRESSED);
+        store_zstd_compress(bytes, &compressed);
+        bytes = buf_slice(&compressed);
+    }
+    object->hash = hash_bytes(0, bytes);
+    object->size = bytes.size;
+    const enum store_outcome outcome =
+        object_store_put_bytes(tree->archive->store, archive_tree_name(tree, object, name), bytes);
+    buf_deinit(&compressed);
     return archive_check(tree->archive, outcome);
-}
-
-bool archive_tree_put_note(const struct archive_tree *tree, uint64_t key, uint64_t detail,
-                           const char *text)
-{
-    struct buf stored = {0};
-    archive_put_header(tree->archive, 'n', &stored);
-    buf_append_slice(&stored, slice_of_string(text));
-    return put_stored(tree, &(struct archive_object){.key = key, .detail = detail}, &stored);
-}
-
-bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,
-                      struct slice bytes)
-{
-    struct buf stored = {0};
-    buf_append_slice(&stored, ARCHIVE_COMPRESSED);
-    store_zstd_compress(bytes, &stored);
-    return put_stored(tree, object, &stored);
 }
 
 struct sending {
@@ -193,8 +182,8 @@ static bool take_stored(void *context, struct slice bytes)
                                        : store_expander_feed(receiving->expander, bytes);
 }
 
-bool archive_tree_get(const struct archive_tree *tree, const struct archive_object *object,
-                      object_sink *sink, void *context)
+static bool get_object(const struct archive_tree *tree, const struct archive_object *object,
+                       object_sink *sink, void *context)
 {
     char name[ARCHIVE_NAME_BYTES];
     struct receiving receiving = {.object = object,
@@ -229,29 +218,8 @@ bool archive_tree_get(const struct archive_tree *tree, const struct archive_obje
     return archive_check(tree->archive, outcome);
 }
 
-static bool keep_manifest(void *context, struct slice bytes)
-{
-    struct buf *manifest = context;
-    buf_append_slice(manifest, bytes);
-    return buf_size(manifest) <= MANIFEST_BYTES_MAX;
-}
-
-bool archive_tree_load(const struct archive_tree *tree, const struct archive_object *object,
-                       char kind, struct buf *bytes, struct bytes_reader *reader)
-{
-    char name[ARCHIVE_NAME_BYTES];
-    buf_clear(bytes);
-    const bool is_read = archive_tree_get(tree, object, keep_manifest, bytes);
-    *reader = bytes_reader_of(buf_slice(bytes));
-    if (buf_size(bytes) > MANIFEST_BYTES_MAX) {
-        return archive_tree_damaged(tree, object, "is too large for a manifest");
-    }
-    return is_read &&
-           archive_get_header(tree->archive, archive_tree_name(tree, object, name), kind, reader);
-}
-
-void archive_tree_prefetch(const struct archive_tree *tree, const struct archive_object *objects,
-                           uint32_t at, uint32_t end, uint32_t *announced)
+static void prefetch_objects(const struct archive_tree *tree, const struct archive_object *objects,
+                             uint32_t at, uint32_t end, uint32_t *announced)
 {
     uint64_t bytes = 0;
     for (uint32_t i = at + 1; i < end && i - at <= AHEAD_OBJECTS; i++) {
@@ -268,14 +236,65 @@ void archive_tree_prefetch(const struct archive_tree *tree, const struct archive
     }
 }
 
-bool archive_tree_get_all(const struct archive_tree *tree, const struct archive_object *objects,
-                          uint32_t count, object_sink *sink, void *context)
+/* ---- The host ---- */
+
+static enum store_outcome list_children(struct archive *archive,
+                                        const struct object_listing *listing)
 {
-    uint32_t announced = 0;
-    bool is_read = true;
-    for (uint32_t i = 0; i < count && is_read; i++) {
-        archive_tree_prefetch(tree, objects, i, count, &announced);
-        is_read = archive_tree_get(tree, &objects[i], sink, context);
-    }
-    return is_read;
+    return store_prefetch_list(archive->prefetch, listing);
 }
+
+static enum store_outcome remove_objects(struct archive *archive, const char *const *names,
+                                         uint32_t count)
+{
+    return object_store_delete(archive->store, names, count);
+}
+
+static enum store_outcome abort_uploads(struct archive *archive, const char *folder,
+                                        uint64_t age_seconds)
+{
+    return object_store_abort_uploads(archive->store, folder, age_seconds);
+}
+
+static const char *last_error(const struct archive *archive)
+{
+    return object_store_error(archive->store);
+}
+
+static void print_line(struct archive *archive, enum archive_stream stream, const char *line)
+{
+    (void)archive;
+    (void)fputs(line, stream == ARCHIVE_OUTPUT ? stdout : stderr);
+}
+
+static void list_ahead(struct archive *archive, const char *folder)
+{
+    if (folder == NULL) {
+        store_prefetch_forget_folders(archive->prefetch);
+    } else {
+        store_prefetch_announce(archive->prefetch, folder, 0);
+    }
+}
+
+static void show_step(const char *step)
+{
+    if (step == NULL) {
+        archive_progress_hide();
+    } else {
+        archive_progress_begin(0, "%s", step);
+    }
+}
+
+const struct archive_host archive_store_host = {
+    .put = put_object,
+    .get = get_object,
+    .list = list_children,
+    .remove = remove_objects,
+    .abort_uploads = abort_uploads,
+    .error = last_error,
+    .print = print_line,
+    .prefetch = prefetch_objects,
+    .list_ahead = list_ahead,
+    .show_step = show_step,
+    .add_progress = archive_progress_add,
+};

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "cli/ctl_scratch.h"
+#include "cli/store/store_prefetch.h"
 #include "storage/file/file_copy.h"
 
 enum { PIECE_BYTES = 256 << 10, NAME_BYTES = 40, DIRECTORY_MODE = 0700, FILE_MODE = 0600 };

@@ -8,7 +8,7 @@
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_DOWNLOADS_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_DOWNLOADS_H
 
-#include "cli/archive/archive_tree.h"
+#include "archive/archive_tree.h"
 
 #define ARCHIVE_DOWNLOADS_NAME "quorumctl-downloads"
 

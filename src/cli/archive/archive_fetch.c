@@ -8,14 +8,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "archive/archive_log.h"
+#include "archive/archive_moment.h"
+#include "archive/archive_snapshot.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_log.h"
-#include "cli/archive/archive_moment.h"
 #include "cli/archive/archive_progress.h"
 #include "cli/archive/archive_selection.h"
-#include "cli/archive/archive_snapshot.h"
 #include "cli/ctl_scratch.h"
 #include "cli/replay/backup_time.h"
 #include "cli/replay/shard_replay.h"

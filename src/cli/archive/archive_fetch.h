@@ -7,7 +7,8 @@
 
 #include <limits.h>
 
-#include "cli/archive/archive_choice.h"
+#include "archive/archive_choice.h"
+#include "cli/archive/archive.h"
 #include "cli/replay/reshard_place.h"
 
 /* Writes the choice as an ordinary backup. The caller has created the directory of

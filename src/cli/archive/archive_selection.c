@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
+#include "archive/archive_log.h"
+#include "archive/archive_snapshot.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_log.h"
-#include "cli/archive/archive_snapshot.h"
 #include "storage/log/log_checksum.h"
 #include "wire/entry_skip.h"
 #include "wire/shard/shard_mark.h"

@@ -11,7 +11,7 @@
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H
 
-#include "cli/archive/archive_point.h"
+#include "archive/archive_point.h"
 #include "cli/replay/reshard_place.h"
 #include "wire/shard/shard_summary.h"
 

@@ -7,12 +7,12 @@
 
 #include <inttypes.h>
 
+#include "archive/archive_log.h"
+#include "archive/archive_moment.h"
+#include "archive/archive_snapshot.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_fetch.h"
-#include "cli/archive/archive_log.h"
-#include "cli/archive/archive_moment.h"
-#include "cli/archive/archive_snapshot.h"
 
 struct state {
     struct shard_id cluster;

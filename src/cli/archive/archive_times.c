@@ -1,10 +1,11 @@
 /* archive_times.c -- quorumctl times: what an archive can restore, from its manifests alone. */
 #include <stdio.h>
 
+#include "archive/archive_backups.h"
+#include "archive/archive_ranges.h"
 #include "base/mem.h"
-#include "cli/archive/archive_backups.h"
+#include "cli/archive/archive.h"
 #include "cli/archive/archive_progress.h"
-#include "cli/archive/archive_ranges.h"
 #include "cli/ctl_commands.h"
 
 struct listing {

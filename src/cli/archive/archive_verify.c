@@ -7,15 +7,16 @@
 
 #include <inttypes.h>
 
+#include "archive/archive_log.h"
+#include "archive/archive_ranges.h"
+#include "archive/archive_retention.h"
+#include "archive/archive_snapshot.h"
+#include "archive/archive_timeline.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_fetch.h"
-#include "cli/archive/archive_log.h"
 #include "cli/archive/archive_progress.h"
-#include "cli/archive/archive_ranges.h"
-#include "cli/archive/archive_retention.h"
-#include "cli/archive/archive_snapshot.h"
-#include "cli/archive/archive_timeline.h"
+#include "cli/archive/archive_until.h"
 #include "cli/ctl_scratch.h"
 
 #define TIME(unix_ms) archive_time_text(unix_ms).text

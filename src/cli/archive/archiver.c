@@ -7,10 +7,10 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
+#include "archive/archive_log.h"
 #include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_log.h"
 #include "cli/archive/archiver_internal.h"
 
 enum {

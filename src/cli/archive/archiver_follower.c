@@ -5,11 +5,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "archive/archive_log.h"
+#include "archive/archive_snapshot.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_log.h"
-#include "cli/archive/archive_snapshot.h"
 
 enum {
     HURRY_MS = 200,
@@ -370,7 +370,8 @@ static bool report(struct follower *follower)
     archiver_lock(archiver);
     const bool asks = follower->source != NULL && needs_mark(follower->track);
     if (follower->source != NULL && is_done) {
-        follower->track->node = follower->source->target;
+        follower->track->is_reachable = true;
+        archiver->session.nodes[follower->number] = follower->source->target;
     }
     archiver_unlock_changed(archiver);
     if (is_done && asks) {
@@ -436,7 +437,7 @@ static void wait_for_tick(struct follower *follower, bool is_current, bool was_d
         follower->final_index = follower->track->change_index;
     }
     if (follower->track != NULL && !is_current) {
-        follower->track->node.port = 0;
+        follower->track->is_reachable = false;
     }
     /* Points wait for the last turn of a removed shard. */
     for (bool goes_on = true;

@@ -22,8 +22,9 @@
 
 #include <pthread.h>
 
+#include "archive/archiver_track.h"
+#include "cli/archive/archive.h"
 #include "cli/archive/archiver_link.h"
-#include "cli/archive/archiver_track.h"
 #include "cli/ctl_clock.h"
 #include "cli/ctl_options.h"
 
@@ -123,6 +124,7 @@ struct archiver {
         struct complaint store_complaint;
         struct complaint point_complaint;
         struct follower *followers[LIMIT_SHARDS];
+        struct ctl_target nodes[LIMIT_SHARDS]; /* of the open tracks that are reachable */
         struct archive handles[ARCHIVER_HANDLES];
         bool is_taken[ARCHIVER_HANDLES];
     } session;

@@ -3,12 +3,12 @@
 
 #include <inttypes.h>
 
+#include "archive/archive_log.h"
+#include "archive/archive_retention.h"
+#include "archive/archive_timeline.h"
+#include "archive/archiver_absence.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_log.h"
-#include "cli/archive/archive_retention.h"
-#include "cli/archive/archive_timeline.h"
-#include "cli/archive/archiver_absence.h"
 
 enum {
     BATCH_POINTS = 256,

@@ -5,10 +5,10 @@
  */
 #include "cli/archive/archiver_internal.h"
 
+#include "archive/archive_log.h"
+#include "archive/archive_snapshot.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_log.h"
-#include "cli/archive/archive_snapshot.h"
 
 /* The pause after a check grows with its listings, which bounds their rate. */
 enum { PAUSE_MS_MIN = 2000, BUCKET_LISTING_MS = 1000, DIRECTORY_LISTING_MS = 50 };

@@ -4,9 +4,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "archive/archive_log.h"
 #include "base/hash.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_log.h"
+#include "cli/archive/archive_contents.h"
 #include "storage/log/log_checksum.h"
 #include "wire/entry_skip.h"
 #include "wire/shard/shard_summary.h"

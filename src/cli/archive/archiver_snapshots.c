@@ -9,12 +9,12 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "archive/archive_snapshot.h"
+#include "archive/archive_sweep.h"
+#include "archive/archiver_absence.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_snapshot.h"
-#include "cli/archive/archive_sweep.h"
-#include "cli/archive/archiver_absence.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_text.h"
 
@@ -89,7 +89,7 @@ static struct track *choose_track(const struct archiver_session *session)
         return NULL;
     }
     for (struct track *track = session->tracks.first; track != NULL; track = track->next) {
-        if (track->is_ended || track->node.port == 0 || track->retry_ms > now_ms ||
+        if (track->is_ended || !track->is_reachable || track->retry_ms > now_ms ||
             !needs_snapshot(session, track) ||
             absence_applies(&session->tracks, track->group.number)) {
             continue;
@@ -109,8 +109,10 @@ static bool is_still_wanted(const struct upload *upload)
 {
     archiver_lock(upload->archiver);
     const struct track *track = upload->track;
-    bool is_wanted = !track->is_ended && track->node.port == upload->link.target.port &&
-                     strcmp(track->node.host, upload->link.target.host) == 0 &&
+    const struct ctl_target *node = &upload->archiver->session.nodes[track->group.number];
+    bool is_wanted = !track->is_ended && track->is_reachable &&
+                     node->port == upload->link.target.port &&
+                     strcmp(node->host, upload->link.target.host) == 0 &&
                      !absence_applies(&upload->archiver->session.tracks, track->group.number);
     archiver_unlock(upload->archiver);
     return is_wanted;
@@ -262,7 +264,7 @@ static struct track *find_served_track(const struct archiver_session *session, u
 {
     struct track *track = session->tracks.first;
     while (track != NULL &&
-           (track->group.number != shard || track->is_ended || track->node.port == 0)) {
+           (track->group.number != shard || track->is_ended || !track->is_reachable)) {
         track = track->next;
     }
     return track;
@@ -271,8 +273,10 @@ static struct track *find_served_track(const struct archiver_session *session, u
 /* It is called with the lock held, and releases it meanwhile. */
 static void pin_shard(struct archiver *archiver, struct pins *pins, struct track *track)
 {
-    struct upload upload = {
-        .archiver = archiver, .pins = pins, .track = track, .link.target = track->node};
+    struct upload upload = {.archiver = archiver,
+                            .pins = pins,
+                            .track = track,
+                            .link.target = archiver->session.nodes[track->group.number]};
     track->holders++;
     archiver_unlock(archiver);
     redisReply *reply = send_step(&upload, "PIN") ? await_reply(&upload, PIN_MS) : NULL;
@@ -466,7 +470,7 @@ static bool take_snapshot(struct upload *upload, struct complaint *complaint)
     const struct archive_object *before = track_newest_snapshot(track);
     const uint64_t replay_bytes = track->replay_bytes;
     upload->index_min = max_u64(track->start, before == NULL ? 0 : before->key);
-    upload->link.target = track->node;
+    upload->link.target = archiver->session.nodes[track->group.number];
     upload->tag = (uint16_t)(((archiver->id >> 1) + archiver->uploads++) * ARCHIVE_TAG_STEP);
     track->holders++;
     archiver_unlock(archiver);

@@ -10,8 +10,8 @@
 
 #include <stdio.h>
 
+#include "archive/archive_log.h"
 #include "base/hash.h"
-#include "cli/archive/archive_log.h"
 #include "cli/ctl_info.h"
 
 enum {

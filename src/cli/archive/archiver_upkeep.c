@@ -1,8 +1,8 @@
 /* archiver_upkeep.c -- the thread that applies retention, and merges old small objects. */
 #include "cli/archive/archiver_internal.h"
 
-#include "cli/archive/archive_merge.h"
-#include "cli/archive/archive_retention.h"
+#include "archive/archive_merge.h"
+#include "archive/archive_retention.h"
 
 #define KEPT_FOR_NOW "old objects are kept for now: %s"
 

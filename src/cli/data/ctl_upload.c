@@ -3,12 +3,14 @@
 
 #include <stdio.h>
 
+#include "archive/archive_backups.h"
+#include "archive/archive_retention.h"
+#include "archive/archive_timeline.h"
+#include "archive/archive_tree.h"
 #include "base/mem.h"
-#include "cli/archive/archive_backups.h"
+#include "cli/archive/archive.h"
+#include "cli/archive/archive_contents.h"
 #include "cli/archive/archive_progress.h"
-#include "cli/archive/archive_retention.h"
-#include "cli/archive/archive_timeline.h"
-#include "cli/archive/archive_tree.h"
 #include "cli/ctl_scratch.h"
 #include "cli/data/ctl_copy.h"
 #include "cli/data/ctl_data.h"

@@ -3,11 +3,11 @@
 
 #include <inttypes.h>
 
+#include "archive/archive_log.h"
+#include "archive/archive_moment.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "cli/archive/archive_choice.h"
-#include "cli/archive/archive_log.h"
-#include "cli/archive/archive_moment.h"
+#include "cli/archive/archive_until.h"
 #include "cli/ctl_moment.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"

@@ -6,7 +6,7 @@
 #ifndef QUORUM_CLI_DATA_LOG_EPOCHS_H
 #define QUORUM_CLI_DATA_LOG_EPOCHS_H
 
-#include "cli/replay/log_time.h"
+#include "archive/log_time.h"
 
 /* Consecutive entries with one epoch. */
 struct log_stretch {

@@ -11,6 +11,7 @@
 #include "base/rdb.h"
 #include "base/unmerged_backup.h"
 #include "cli/archive/archive_fetch.h"
+#include "cli/archive/archive_until.h"
 #include "cli/ctl_moment.h"
 #include "cli/ctl_scratch.h"
 #include "cli/data/ctl_data.h"

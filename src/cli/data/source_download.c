@@ -7,8 +7,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "archive/archive_tree.h"
 #include "base/hash.h"
-#include "cli/archive/archive_tree.h"
+#include "cli/archive/archive.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_parts.h"
 #include "cli/replay/backup_time.h"

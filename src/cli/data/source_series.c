@@ -4,12 +4,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "archive/log_time.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "cli/ctl_moment.h"
 #include "cli/data/ctl_data.h"
 #include "cli/replay/backup_time.h"
-#include "cli/replay/log_time.h"
 #include "storage/offline/backup_file.h"
 
 /* ---- Clusters ---- */

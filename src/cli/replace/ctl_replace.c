@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "archive/archive_choice.h"
 #include "base/mem.h"
 #include "base/number.h"
-#include "cli/archive/archive_choice.h"
 #include "cli/ctl_clock.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_interrupt.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "archive/archive_moment.h"
 #include "base/level.h"
 #include "base/mem.h"
-#include "cli/archive/archive_moment.h"
 #include "cli/archive/archive_shard.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_reshard.h"

@@ -8,9 +8,6 @@
 #include "cli/replay/saved_settings.h"
 #include "storage/offline/backup_set.h"
 
-/* A backup that is this far ahead of a later one was dated by a wrong clock. */
-enum { WRONG_CLOCK_MS = 24 * 3600 * 1000 };
-
 struct log_time backup_time_position(const struct state_meta *meta)
 {
     struct log_time time = {.stamp_ms = meta->clock_ms};
@@ -58,44 +55,6 @@ enum result backup_time_read(const char *path, struct backup_time *out)
     }
     file_ownership_release(file.descriptor);
     return result;
-}
-
-/* Whether the first of these backups may still have been the newest at that later time. If the next
- * ones are dated after it, their clock was wrong if they all fit before the first that is not. */
-static bool lasts_until(const int64_t *times_ms, uint32_t count, int64_t until_ms)
-{
-    uint32_t end = 1;
-    while (end < count && times_ms[end] > until_ms) {
-        end++;
-    }
-    if (end == count || (end > 1 && times_ms[1] - until_ms < WRONG_CLOCK_MS &&
-                         times_ms[end - 1] - times_ms[1] > times_ms[end] - times_ms[0])) {
-        return true;
-    }
-    for (uint32_t i = 1; i < count; i++) {
-        if (times_ms[i] >= times_ms[0] - LOG_TIME_STEP_MS && times_ms[i] < until_ms) {
-            return false;
-        }
-    }
-    return true;
-}
-
-uint32_t backup_time_choose(const int64_t *times_ms, uint32_t count, int64_t until_ms,
-                            uint32_t *positions)
-{
-    uint32_t found = 0;
-    for (uint32_t i = count; i-- > 0;) {
-        if (times_ms[i] == until_ms) {
-            positions[0] = i;
-            return 1;
-        }
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        if (times_ms[i] < until_ms && lasts_until(times_ms + i, count - i, until_ms)) {
-            positions[found++] = i;
-        }
-    }
-    return found;
 }
 
 /* The offer is the time of another backup that the user may have meant. */

@@ -2,7 +2,8 @@
 #ifndef QUORUM_CLI_REPLAY_BACKUP_TIME_H
 #define QUORUM_CLI_REPLAY_BACKUP_TIME_H
 
-#include "cli/replay/log_time.h"
+#include "archive/archive_backups.h"
+#include "archive/log_time.h"
 #include "storage/state/state_store.h"
 
 struct backup_time {
@@ -21,11 +22,6 @@ struct log_time backup_time_position(const struct state_meta *meta);
 /* Reads no rows. The file may be a delta, a set or a single state. Failures are logged. */
 MUST_CHECK enum result backup_time_read(const char *path, struct backup_time *out);
 
-/* Takes the times of backups in the order of the log, and writes the positions of those that are
- * the newest not after until_ms. There are several if the clock was set back, unless one has
- * exactly that time. Returns how many. */
-uint32_t backup_time_choose(const int64_t *times_ms, uint32_t count, int64_t until_ms,
-                            uint32_t *positions);
 /* Warns on standard error if the chosen backup follows one that is dated after until_ms, or if the
  * next one is dated after a backup with newer data. */
 void backup_time_warn(const int64_t *times_ms, uint32_t count, uint32_t chosen, int64_t until_ms);

@@ -21,9 +21,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "archive/store_types.h"
 #include "base/buf.h"
 #include "base/result.h"
-#include "cli/store/store_types.h"
 
 struct object_store;
 

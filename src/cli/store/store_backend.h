@@ -5,8 +5,8 @@
 #ifndef QUORUM_CLI_STORE_STORE_BACKEND_H
 #define QUORUM_CLI_STORE_STORE_BACKEND_H
 
+#include "archive/store_types.h"
 #include "base/result.h"
-#include "cli/store/store_types.h"
 
 enum { STORE_ERROR_BYTES = 2048 };
 

@@ -6,9 +6,9 @@
 #ifndef QUORUM_CLI_STORE_STORE_ZSTD_H
 #define QUORUM_CLI_STORE_STORE_ZSTD_H
 
+#include "archive/store_types.h"
 #include "base/buf.h"
 #include "base/result.h"
-#include "cli/store/store_types.h"
 
 /* Appends the frame. */
 void store_zstd_compress(struct slice contents, struct buf *out);

@@ -13,7 +13,7 @@
  * Shard 0's mark calls a shard optional if it could be removed: it has no slots, and no move. Such
  * a shard has no data, and is the home of no transaction (move_source.c). It gets slots only after
  * a later entry of shard 0, and so after the point. An archiver that does not get the mark of an
- * optional shard leaves it out of the point (cli/archive/archiver_absence.h).
+ * optional shard leaves it out of the point (archive/archiver_absence.h).
  *
  * If shard 0 itself has no slots, the marks of the other shards can call it optional, and a point
  * can reuse its part of an earlier point. The other shards then must not depend on its later

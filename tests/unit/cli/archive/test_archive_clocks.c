@@ -3,10 +3,11 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "cli/archive/archive_leg.h"
-#include "cli/archive/archive_merge.h"
-#include "cli/archive/archive_moment.h"
-#include "cli/archive/archiver_track.h"
+#include "archive/archive_leg.h"
+#include "archive/archive_merge.h"
+#include "archive/archive_moment.h"
+#include "archive/archiver_track.h"
+#include "cli/archive/archive.h"
 #include "lib/unit.h"
 #include "unit/cli/command_line.h"
 #include "unit/cli/data/stopped_node.h"

@@ -1,16 +1,18 @@
 /* test_archive_contents.c -- compressed objects, sound and hostile, and downloading ahead. */
-#include "cli/archive/archive_tree.h"
+#include "archive/archive_tree.h"
 
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "archive/archive_snapshot.h"
+#include "archive/archive_sweep.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "cli/archive/archive.h"
+#include "cli/archive/archive_contents.h"
 #include "cli/archive/archive_downloads.h"
-#include "cli/archive/archive_snapshot.h"
-#include "cli/archive/archive_sweep.h"
 #include "cli/store/store_zstd.h"
 #include "lib/unit.h"
 #include "unit/storage/fixture.h"

@@ -1,15 +1,15 @@
 /* test_archive_log.c -- finding objects across folders, and reading segments that overlap. */
-#include "cli/archive/archive_log.h"
+#include "archive/archive_log.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "archive/archive_merge.h"
+#include "archive/archive_point.h"
+#include "archive/archive_retention.h"
+#include "archive/archive_snapshot.h"
 #include "base/mem.h"
-#include "cli/archive/archive_merge.h"
-#include "cli/archive/archive_point.h"
-#include "cli/archive/archive_retention.h"
-#include "cli/archive/archive_snapshot.h"
 #include "cli/archive/archiver_internal.h"
 #include "cli/store/store_cipher.h"
 #include "lib/unit.h"

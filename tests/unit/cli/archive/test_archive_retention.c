@@ -1,5 +1,5 @@
 /* test_archive_retention.c -- which sets retention keeps, and how long repairs wait. */
-#include "cli/archive/archive_retention.h"
+#include "archive/archive_retention.h"
 
 #include "cli/archive/archiver_internal.h"
 #include "lib/unit.h"

@@ -3,7 +3,8 @@
 
 #include <string.h>
 
-#include "cli/archive/archive_log.h"
+#include "archive/archive_log.h"
+#include "cli/archive/archive.h"
 #include "lib/unit.h"
 #include "storage/log/log_checksum.h"
 #include "unit/storage/fixture.h"

@@ -1,5 +1,5 @@
 /* test_log_time.c -- which entry and which backup a time selects when clocks step. */
-#include "cli/replay/log_time.h"
+#include "archive/log_time.h"
 
 #include "cli/replay/backup_time.h"
 #include "lib/unit.h"

@@ -3,12 +3,13 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "archive/archive_log.h"
+#include "archive/archive_snapshot.h"
 #include "base/level.h"
 #include "base/mem.h"
 #include "base/state_meta_convert.h"
-#include "cli/archive/archive_log.h"
+#include "cli/archive/archive.h"
 #include "cli/archive/archive_shard.h"
-#include "cli/archive/archive_snapshot.h"
 #include "cli/data/ctl_reshard.h"
 #include "cli/replay/backup_time.h"
 #include "cli/replay/shard_replay.h"

@@ -1,0 +1,96 @@
+/* archive_leg.c -- see archive_leg.h. */
+#include "archive/archive_leg.h"
+
+#define NEVER_MS (INT64_MAX / 2)
+
+struct archive_leg archive_leg_of(const struct timed_point *point, const struct timed_point *later)
+{
+    struct archive_leg leg = {.from_ms = point->point.clock_ms,
+                              .to_ms = later == NULL ? NEVER_MS : later->point.clock_ms,
+                              .from_earliest_ms = point->earliest_ms,
+                              .to_earliest_ms = (later == NULL ? point : later)->earliest_ms};
+    if (later != NULL) {
+        leg.step_ms = timed_point_step(point, later);
+        leg.has_election = timed_point_has_election(point, later);
+        leg.is_skewed = timed_point_is_skewed(point, later);
+    }
+    leg.span_ms = later != NULL && leg.step_ms != 0
+                      ? later->marks[0].stamp_ms - point->marks[0].stamp_ms
+                      : leg.to_ms - leg.from_ms;
+    return leg;
+}
+
+static bool is_below(struct leg_search *search, int64_t time_ms)
+{
+    const int64_t left_ms = time_ms - search->until_ms;
+    if (left_ms > 0 && (search->same_ms == 0 || left_ms < search->same_ms)) {
+        search->same_ms = left_ms;
+    }
+    return left_ms > 0;
+}
+
+bool leg_search_is_within(struct leg_search *search, int64_t from_ms, int64_t to_ms)
+{
+    return !is_below(search, from_ms) && is_below(search, to_ms);
+}
+
+/* Drops the last hit if this step shows that a start with a wrong clock has skipped the time. */
+static bool revise_hit(struct leg_search *search, int64_t step_ms)
+{
+    const struct leg_hit *hit = &search->hits[search->count - 1];
+    const int64_t from_ms = search->until_ms - hit->elapsed_ms;
+    /* log_time_is_skipped_at_start changes its answer only at these two times. */
+    (void)is_below(search, from_ms + hit->outage_ms + step_ms + 1);
+    (void)is_below(search, from_ms - step_ms);
+    if (!log_time_is_skipped_at_start(hit->elapsed_ms, hit->outage_ms, step_ms)) {
+        return false;
+    }
+    search->skip_ms = -step_ms;
+    search->count--;
+    return true;
+}
+
+/* Whether the shard whose clock is furthest behind showed the time during the leg. */
+static bool lags_at_time(struct leg_search *search, const struct archive_leg *leg)
+{
+    const int64_t from_ms = leg->from_earliest_ms;
+    const int64_t to_ms = leg->to_earliest_ms;
+    const bool lags = search->may_repeat && leg->from_ms - from_ms > LOG_TIME_STEP_MS;
+    if (leg->step_ms == 0) {
+        return (lags || leg->is_skewed) && leg_search_is_within(search, from_ms, to_ms);
+    }
+    const bool will_lag = search->may_repeat && leg->to_ms - to_ms > LOG_TIME_STEP_MS;
+    return (leg->is_skewed && leg_search_is_within(search, from_ms, to_ms)) ||
+           (lags && leg_search_is_within(search, from_ms, from_ms + leg->span_ms)) ||
+           (will_lag && leg_search_is_within(search, to_ms - leg->span_ms, to_ms));
+}
+
+struct leg_outcome leg_search_take(struct leg_search *search, const struct archive_leg *leg)
+{
+    struct leg_outcome outcome = {.is_hit = true};
+    struct leg_hit hit = {.elapsed_ms = 0};
+    const bool has_step = leg->step_ms != 0;
+    const bool is_before =
+        !search->has_hit && leg_search_is_within(search, leg->from_ms, leg->from_ms + leg->span_ms);
+    const bool is_after =
+        has_step && leg_search_is_within(search, leg->to_ms - leg->span_ms, leg->to_ms);
+    search->may_repeat |= leg->step_ms < 0 && is_below(search, leg->to_ms);
+    outcome.drops_hit = leg->step_ms < 0 && search->count > 0 && revise_hit(search, leg->step_ms);
+    if (is_before || is_after) {
+        hit.elapsed_ms = search->until_ms - (is_before ? leg->from_ms : leg->to_ms - leg->span_ms);
+        hit.outage_ms = leg->has_election ? leg->span_ms : 0;
+        search->is_skewed |= leg->is_skewed;
+    } else if (lags_at_time(search, leg)) {
+        search->is_skewed = true;
+    } else {
+        outcome.is_hit = false;
+        outcome.is_skip = has_step && leg_search_is_within(search, leg->from_ms, leg->to_ms);
+        search->skip_ms = outcome.is_skip ? leg->step_ms : search->skip_ms;
+    }
+    if (outcome.is_hit) {
+        search->count += search->count < LOG_SEARCH_HITS;
+        search->hits[search->count - 1] = hit;
+    }
+    search->has_hit = has_step ? is_after : search->has_hit || is_before;
+    return outcome;
+}
