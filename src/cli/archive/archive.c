@@ -193,6 +193,14 @@ bool archive_prepare_writing(struct archive *archive, uint64_t *id)
            archive_put_id(archive, id);
 }
 
+bool archive_try_writing(struct archive *archive)
+{
+    uint64_t id;
+    return (archive_read_id(archive, &id) ||
+            (archive->outcome == STORE_MISSING && draw_id(archive, &id))) &&
+           test_writing(archive);
+}
+
 bool archive_put_id(struct archive *archive, uint64_t *id)
 {
     struct buf bytes = {0};

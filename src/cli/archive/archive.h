@@ -31,6 +31,8 @@ MUST_CHECK bool archive_read_id(struct archive *archive, uint64_t *id);
 MUST_CHECK bool archive_settle_id(struct archive *archive, uint64_t *id);
 /* Settles the ID and tests the permission to write, for a writer that may first stand by. */
 MUST_CHECK bool archive_prepare_writing(struct archive *archive, uint64_t *id);
+/* Tests the key and the permissions of a writer, and leaves the ID as it is. */
+MUST_CHECK bool archive_try_writing(struct archive *archive);
 /* Writes this ID unless the archive has one, and then reads the archive's. */
 MUST_CHECK bool archive_put_id(struct archive *archive, uint64_t *id);
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/cluster/ctl_passwords.h"
 #include "cli/cluster/ctl_survey.h"
 #include "cli/ctl_clock.h"
 #include "cli/ctl_commands.h"
@@ -357,8 +358,12 @@ static enum ctl_exit rotate(struct rotation *rotation)
 
 static enum ctl_exit run(const struct ctl_options *options)
 {
-    if (strcmp(options->arguments[0], "secret") != 0) {
-        return ctl_usage("rotate", "the first argument must be 'secret'; nodes reload changed "
+    if (strcmp(options->arguments[0], "passwords") == 0) {
+        return ctl_passwords_apply(&options->target, options->arguments[1], options->arguments[2]);
+    }
+    if (strcmp(options->arguments[0], "secret") != 0 || options->arguments_count > 2) {
+        return ctl_usage("rotate", "the first argument must be 'secret', with one file, or "
+                                   "'passwords'; nodes reload changed "
                                    "certificate files by themselves");
     }
     struct rotation rotation = {.asked = &options->target};
@@ -370,8 +375,9 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_rotate = {
     .name = "rotate",
-    .summary = "replace the cluster secret on all nodes of all shards",
-    .usage = "secret FILE [-h HOST] [-p PORT] [-a PASSWORD]",
+    .summary = "replace the cluster secret or passwords on all nodes",
+    .usage = "secret FILE | passwords FILE [USER]\n"
+             "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Reads the new cluster-secret from FILE, or from standard input if FILE is -.\n"
             "Phase 1 gives it to every node, beside the old one. Phase 2 removes the old\n"
             "one. After each phase, the command checks the secrets and links of all nodes.\n"
@@ -380,12 +386,16 @@ const struct ctl_command ctl_command_rotate = {
             "changed options. The command names each node that has no writable\n"
             "configuration file, or that takes the secret from a flag or a variable.\n"
             "The user needs INFO, QUORUM SHARDS, and CONFIG GET, SET and REWRITE.\n"
-            "See docs/security.md.\n",
+            "See docs/security.md.\n\n"
+            "With 'passwords', FILE has lines USER PASSWORD [OLD-PASSWORD], as quorumctl init\n"
+            "writes them. Each of these users that exists then accepts only its passwords in\n"
+            "FILE. With USER, only that user changes, and it loses no password while its line\n"
+            "has an old one. Permissions and open connections stay. See docs/secrets.md.\n",
     .exits = "0 all nodes have the new secret, and have saved it; 1 the rotation\n"
              "is not finished; 2 invalid command line or content of FILE; 4 FILE cannot be\n"
              "read, or all nodes have the new secret but some could not save it.",
     .options = CTL_OPTIONS_NODE,
     .arguments_min = 2,
-    .arguments_max = 2,
+    .arguments_max = 3,
     .run = run,
 };

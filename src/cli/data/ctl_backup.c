@@ -100,6 +100,22 @@ static enum ctl_exit run_to(const struct ctl_options *options)
     return ctl_series_repeat(options, ctl_series_add);
 }
 
+static enum ctl_exit try_archive(const struct ctl_options *options)
+{
+    if (options->directory == NULL || !ctl_options_has(options, CTL_OPTION_FOLLOW)) {
+        return ctl_usage("backup", "--dry-run requires --follow and --to ARCHIVE");
+    }
+    const struct archive_source source = {
+        .location = options->directory, .key_file = options->encryption_key, .fails_fast = true};
+    struct archive archive;
+    const enum ctl_exit status =
+        archive_open(&archive, &source, NULL) && archive_try_writing(&archive)
+            ? CTL_OK
+            : archive_complain(&archive);
+    archive_close(&archive);
+    return status;
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     const char *path = options->arguments[0];
@@ -107,6 +123,9 @@ static enum ctl_exit run(const struct ctl_options *options)
         return path == NULL && (options->given & ~CTL_OPTIONS_NODE) == CTL_BIT(CTL_OPTION_FORGET)
                    ? archiver_forget(options)
                    : ctl_usage("backup", "--forget takes only the options of the connection");
+    }
+    if (ctl_options_has(options, CTL_OPTION_DRY_RUN)) {
+        return try_archive(options);
     }
     if (options->upload_seconds != 0 && !ctl_options_has(options, CTL_OPTION_FOLLOW)) {
         return ctl_usage("backup", "--upload-every requires --follow");
@@ -137,7 +156,7 @@ const struct ctl_command ctl_command_backup = {
     .usage = "FILE|- [--force] [--exclude N]\n"
              "       | --to DIR [--every TIME] [--keep COUNT]\n"
              "       | --to ARCHIVE [--follow] [--every TIME] [--keep COUNT]\n"
-             "         [--upload-every TIME] [--encryption-key FILE] | --forget\n"
+             "         [--upload-every TIME] [--encryption-key FILE] [--dry-run] | --forget\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Copies the data of a running cluster from any node, while the cluster keeps\n"
             "serving. The backup is consistent as of one log index, which is printed. It\n"
@@ -175,6 +194,7 @@ const struct ctl_command ctl_command_backup = {
             "                loses that much more if all nodes are lost\n"
             "  --encryption-key FILE\n"
             "                encrypt the archive with the key in FILE\n"
+            "  --dry-run     with --follow, only test the key and the access to ARCHIVE\n"
             "  --forget      after the last archiver has stopped for good: the nodes keep\n"
             "                no more log for archives, and report no lag\n\n"
             "quorumctl restore creates a cluster from a backup or an archive, and quorumctl\n"
@@ -185,7 +205,8 @@ const struct ctl_command ctl_command_backup = {
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |
                CTL_BIT(CTL_OPTION_EVERY) | CTL_BIT(CTL_OPTION_KEEP) | CTL_BIT(CTL_OPTION_FOLLOW) |
                CTL_BIT(CTL_OPTION_EXCLUDE) | CTL_BIT(CTL_OPTION_FORGET) |
-               CTL_BIT(CTL_OPTION_ENCRYPTION_KEY) | CTL_BIT(CTL_OPTION_UPLOAD_EVERY),
+               CTL_BIT(CTL_OPTION_ENCRYPTION_KEY) | CTL_BIT(CTL_OPTION_UPLOAD_EVERY) |
+               CTL_BIT(CTL_OPTION_DRY_RUN),
     .arguments_min = 0,
     .arguments_max = 1,
     .run = run,

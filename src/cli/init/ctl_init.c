@@ -8,9 +8,11 @@
 #include "base/slot_set.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
+#include "cli/init/init_change.h"
 #include "cli/init/init_clients.h"
 #include "cli/init/init_files.h"
 #include "cli/init/init_folders.h"
+#include "cli/init/init_rebuild.h"
 #include "cli/init/init_standby.h"
 
 #define PLAN "plan"
@@ -41,6 +43,7 @@ struct job {
     struct init_machine removed;
     uint32_t removed_shard;
     struct init_secrets secrets;
+    struct init_change change;
     char error[CTL_ERROR_BYTES];
 };
 
@@ -54,8 +57,12 @@ static void read_arguments(struct job *job)
         [ADD_STANDBY] = "add-standby", [FAIL_OVER] = "fail-over",
         [SWITCH_OVER] = "switch-over", [RENEW] = "renew"};
     const struct ctl_options *options = job->options;
-    job->action = options->arguments_count == 0 ? REWRITE : CREATE;
-    for (enum action i = ADD_MACHINE; i <= RENEW && options->arguments_count > 0; i++) {
+    if (options->arguments_count == 0 || job->change.kind != INIT_NO_CHANGE) {
+        job->action = REWRITE;
+        return;
+    }
+    job->action = CREATE;
+    for (enum action i = ADD_MACHINE; i <= RENEW; i++) {
         job->action = strcmp(options->arguments[0], words[i]) == 0 ? i : job->action;
     }
     for (int i = job->action != CREATE; i < options->arguments_count; i++) {
@@ -422,7 +429,6 @@ static const char *find_crowded_zone(const struct init_plan *plan, uint32_t shar
 static void put_notes(const struct job *job, struct buf *out)
 {
     const struct init_plan *plan = &job->plan;
-    const struct slice aws = buf_slice(&job->secrets.aws);
     for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
         const uint32_t count = init_plan_count_voters(plan, shard);
         if (count > 0 && count < 3) {
@@ -445,15 +451,13 @@ static void put_notes(const struct job *job, struct buf *out)
         buf_append_format(out,
                           "Note: the cluster has no backups. Add them with --archive LOCATION.\n");
     } else if (plan->archive[0] != '/') {
-        const bool has_keys =
-            aws.size > 0 && memmem(aws.bytes, aws.size, "AWS_ACCESS_KEY_ID=", 18) != NULL;
-        buf_append_format(
-            out,
-            has_keys
-                ? "The archivers use the AWS keys in secrets/aws.env.\n"
-                : "Note: the archivers have no AWS keys, so their machines need a role. To use\n"
-                  "keys, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in secrets/aws.env, and\n"
-                  "run quorumctl init again.\n");
+        buf_append_format(out, job->secrets.aws.has_credentials
+                                   ? "The archivers use the AWS settings in secrets/aws.env.\n"
+                                   : "Note: the archivers have no AWS keys. In secrets/aws.env, "
+                                     "set AWS_ACCESS_KEY_ID and\n"
+                                     "AWS_SECRET_ACCESS_KEY, or AWS_EC2_METADATA_DISABLED=false "
+                                     "for the machines' role.\n"
+                                     "Then run quorumctl init again.\n");
     }
 }
 
@@ -479,6 +483,7 @@ static void print_steps(struct job *job)
     } else if (job->action == REMOVE_SHARD) {
         put_shard_removal(job, &out);
     }
+    init_change_put_first_steps(&job->change, &job->secrets, &out);
     put_install(job, &out);
     put_profile(job, &out);
     if (shards_count > 1 && (job->action == CREATE || job->action == ADD_SHARD)) {
@@ -491,7 +496,10 @@ static void print_steps(struct job *job)
     if (!job->is_new && plan->has_cluster_clients != job->former.has_cluster_clients) {
         put_restarts(plan, &out);
     }
-    init_clients_put_urls(plan, &out);
+    if (job->change.kind == INIT_NO_CHANGE) {
+        init_clients_put_urls(plan, &out);
+    }
+    init_change_put_last_steps(&job->change, &job->secrets, &out);
     if (job->action == FAIL_OVER) {
         buf_append_format(
             &out, "\nThe nodes have no leader until you recover them. See docs/standby.md.\n");
@@ -541,14 +549,13 @@ static bool write_all(struct job *job)
 {
     const struct init_plan *plan = &job->plan;
     struct buf text = {0};
-    bool is_done = init_secrets_load(job->directory, plan, job->is_new, &job->secrets);
-    for (uint32_t i = 0; i < plan->machines_count && is_done; i++) {
-        is_done = init_secrets_certify(job->directory, &job->secrets, &plan->machines[i],
-                                       plan->balancer, job->action == RENEW);
-    }
+    bool is_done = init_secrets_load(job->directory, plan, job->is_new, &job->secrets) &&
+                   init_change_run(&job->change, plan, job->action == RENEW) &&
+                   init_secrets_publish(job->directory, &job->secrets);
     job->plan.revision++;
     init_plan_write(plan, &text);
     is_done = is_done && init_folders_write(job->directory, plan, &job->secrets) &&
+              init_rebuild_prepare(job->directory, plan) &&
               init_files_write(job->directory, PLAN, buf_slice(&text));
     buf_deinit(&text);
     return is_done;
@@ -560,9 +567,14 @@ static enum ctl_exit run(const struct ctl_options *options)
     enum ctl_exit answer = CTL_FAILED;
     job->options = options;
     job->directory = options->directory != NULL ? options->directory : "deployment";
+    const char *problem = init_change_parse(options, job->directory, &job->change);
     read_arguments(job);
-    if (read_plan(job)) {
-        const char *problem = change(job);
+    if (problem != NULL) {
+        answer = ctl_usage("init", problem);
+    } else if ((job->change.kind != INIT_REBUILD ||
+                init_rebuild(job->directory, options->arguments[1])) &&
+               read_plan(job)) {
+        problem = change(job);
         if (problem != NULL) {
             answer = ctl_usage("init", problem);
         } else if (write_all(job)) {
@@ -587,11 +599,14 @@ const struct ctl_command ctl_command_init = {
              "       quorumctl init fail-over | switch-over\n"
              "       quorumctl init remove-machine HOST\n"
              "       quorumctl init remove-shard NUMBER\n"
+             "       quorumctl init change-password USER [FILE] | finish-password USER\n"
+             "       quorumctl init change-ca [CHAIN [KEY]] | switch-ca | finish-ca\n"
+             "       quorumctl init rebuild COPIES\n"
              "       quorumctl init [renew]",
     .help = "Writes a folder for each machine, with its configuration, certificate and\n"
             "secrets, and the script install.sh that installs them. It also writes a profile\n"
             "for quorumctl and a configuration for Prometheus, and prints the commands that\n"
-            "remain. It contacts no machine, and never replaces a key or a password.\n"
+            "remain. It contacts no machine, and replaces a secret only on request.\n"
             "See docs/production.md.\n\n"
             "Each HOST is a name or an IP address at which clients and the other machines\n"
             "reach it. It runs one node of each shard. Shard N listens on the ports 6379+N\n"
@@ -623,9 +638,14 @@ const struct ctl_command ctl_command_init = {
             "  remove-machine  drops a machine, and prints how to remove its nodes\n"
             "  remove-shard    drops the shard that the services quorum@NUMBER run, and prints\n"
             "                  how to move its keys away\n"
-            "  renew           renews the machines' certificates, which last two years\n\n"
+            "  renew           renews the machines' certificates, which last two years\n"
+            "  change-password gives app, archiver, monitor or admin a random password, or\n"
+            "                  that in FILE. The old one works until finish-password\n"
+            "  change-ca       also trusts a new CA, or the one in the file CHAIN. switch-ca\n"
+            "                  then replaces the certificates, and finish-ca drops the old CA\n"
+            "  rebuild         writes a lost DIR again from copies of the machines' files\n\n"
             "Without arguments, init writes the folders again from DIR/plan and DIR/secrets.\n"
-            "docs/production.md shows how to change a password.\n",
+            "docs/secrets.md shows the steps for passwords, the CA and a lost DIR.\n",
     .exits = "0 success; 2 invalid command line; 4 a file cannot be read or\nwritten.",
     .options = CTL_BIT(CTL_OPTION_SHARDS) | CTL_BIT(CTL_OPTION_ZONES) | CTL_BIT(CTL_OPTION_MEMORY) |
                CTL_BIT(CTL_OPTION_ARCHIVE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |

@@ -3,12 +3,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/ctl_settings.h"
+#include "cli/ctl_text.h"
+#include "cli/data/ctl_data.h"
 #include "storage/file/data_dir.h"
 
 const char *init_files_path(const char *directory, const char *name, char out[PATH_MAX])
@@ -76,4 +79,67 @@ bool init_files_write(const char *directory, const char *name, struct slice cont
         (void)close(file);
     }
     return is_written;
+}
+
+bool init_files_read_optional(const char *directory, const char *name, struct buf *out)
+{
+    return !init_files_exist(directory, name) || init_files_read(directory, name, out);
+}
+
+bool init_files_read_argument(const char *path, struct buf *out)
+{
+    return ctl_settings_load(path, out) ||
+           init_files_fail("cannot read the file %s: %s", path, strerror(errno));
+}
+
+bool init_files_create(const char *directory, const char *name, bool (*make)(struct buf *out))
+{
+    struct buf text = {0};
+    const bool is_there = init_files_exist(directory, name) ||
+                          (make(&text) && init_files_write(directory, name, buf_slice(&text)));
+    buf_deinit(&text);
+    return is_there;
+}
+
+bool init_files_copy(const char *from, const char *to, const char *name)
+{
+    struct buf text = {0};
+    const bool is_copied =
+        init_files_read(from, name, &text) && init_files_write(to, name, buf_slice(&text));
+    buf_deinit(&text);
+    return is_copied;
+}
+
+bool init_files_remove(const char *directory, const char *name)
+{
+    char path[PATH_MAX];
+    return (unlink(init_files_path(directory, name, path)) == 0
+                ? data_dir_sync_parent(path) == RESULT_OK
+                : errno == ENOENT) ||
+           init_files_fail("cannot delete %s: %s", path, strerror(errno));
+}
+
+const char *init_files_folder(const char *directory, const char *host, char out[PATH_MAX])
+{
+    char machines[PATH_MAX];
+    return init_files_path(init_files_path(directory, "machines", machines), host, out);
+}
+
+bool init_files_put_random(size_t size, struct buf *out)
+{
+    uint8_t bytes[INIT_SECRET_BYTES];
+    const bool is_drawn = ctl_data_draw(bytes, size);
+    ctl_text_hex(out, slice_of(bytes, is_drawn ? size : 0));
+    return is_drawn;
+}
+
+bool init_files_fail(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)fputs("quorumctl: ", stderr);
+    (void)vfprintf(stderr, format, arguments);
+    (void)fputc('\n', stderr);
+    va_end(arguments);
+    return false;
 }

@@ -199,7 +199,11 @@ static void write_archiver(struct job *job)
                       GENERATED "ARCHIVE=\"%s\"\nQUORUMCTL_PROFILE=" HERE "/profile\n"
                                 "QUORUM_USER=archiver\nREDISCLI_AUTH='%.*s'\n",
                       job->plan->archive, SECRET(job, INIT_ARCHIVER_PASSWORD));
-    buf_append_slice(&job->text, buf_slice(&job->secrets->aws));
+    buf_append_slice(&job->text, buf_slice(&job->secrets->aws.lines));
+    char folder[PATH_MAX];
+    job->has_failed = job->has_failed ||
+                      !init_aws_write_files(&job->secrets->aws,
+                                            init_files_path(job->directory, job->folder, folder));
     save_text(job, "archive.env");
     save(job, "archive.key", buf_slice(&job->secrets->texts[INIT_ARCHIVE_KEY]));
 }

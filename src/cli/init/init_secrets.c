@@ -2,141 +2,68 @@
 #include "cli/init/init_secrets.h"
 
 #include <ctype.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/config_text.h"
-#include "cli/ctl_text.h"
-#include "cli/data/ctl_data.h"
+#include "cli/init/init_ca.h"
 #include "cli/init/init_files.h"
-#include "tls/tls_issue.h"
+#include "command/acl/acl_user.h"
 
-#define CA_CERTIFICATE "ca.crt"
-#define CA_KEY "secrets/ca.key"
-#define AWS_SETTINGS "secrets/aws.env"
+enum { TEXT_BYTES_MIN = 16, TEXT_BYTES_MAX = 128, ID_BYTES = 16 };
 
-enum {
-    RANDOM_BYTES = 32,
-    CA_DAYS = 20 * 365,
-    CA_NAME_BYTES = 4,
-    TEXT_BYTES_MIN = 16,
-    TEXT_BYTES_MAX = 128
-};
-
-static const char *const names[INIT_SECRETS] = {
-    "secrets/cluster-secret",    "secrets/admin-password",   "secrets/app-password",
-    "secrets/archiver-password", "secrets/monitor-password", "secrets/archive.key"};
-
-static bool put_random(size_t size, struct buf *out)
-{
-    uint8_t bytes[RANDOM_BYTES];
-    const bool is_drawn = ctl_data_draw(bytes, size);
-    ctl_text_hex(out, slice_of(bytes, is_drawn ? size : 0));
-    return is_drawn;
-}
+const struct init_secret_name init_secret_names[INIT_SECRETS] = {
+    {"secrets/cluster-secret", NULL, NULL},
+    {"secrets/admin-password", "secrets/admin-password.retiring", "default"},
+    {"secrets/app-password", "secrets/app-password.retiring", "app"},
+    {"secrets/archiver-password", "secrets/archiver-password.retiring", "archiver"},
+    {"secrets/monitor-password", "secrets/monitor-password.retiring", "monitor"},
+    {"secrets/archive.key", NULL, NULL}};
 
 static bool put_password(struct buf *out)
 {
-    const bool is_drawn = put_random(RANDOM_BYTES, out);
+    const bool is_drawn = init_files_put_random(INIT_SECRET_BYTES, out);
     buf_append_byte(out, '\n');
     return is_drawn;
 }
 
-static bool create(const char *directory, const char *name, bool (*make)(struct buf *out))
-{
-    struct buf text = {0};
-    const bool is_there = init_files_exist(directory, name) ||
-                          (make(&text) && init_files_write(directory, name, buf_slice(&text)));
-    buf_deinit(&text);
-    return is_there;
-}
-
 /* An operator may have saved the file with an editor. */
-static bool read_text(const char *directory, const char *name, struct buf *out)
+static bool trim_secret(const char *path, struct buf *content)
 {
-    struct buf content = {0};
-    const bool is_read = init_files_read(directory, name, &content);
-    struct slice text = buf_slice(&content);
-    bool is_good = is_read && config_text_begin(&text) == NULL;
+    struct slice text = buf_slice(content);
+    bool is_good = config_text_begin(&text) == NULL;
+    const size_t mark_size = buf_size(content) - text.size;
     while (text.size > 0 && isspace(text.bytes[text.size - 1])) {
         text.size--;
     }
-    buf_append_slice(out, text);
     is_good = is_good && text.size >= TEXT_BYTES_MIN && text.size <= TEXT_BYTES_MAX &&
               config_word_is_bare(text) && text.bytes[0] != '#';
-    if (is_read && !is_good) {
-        (void)fprintf(stderr,
-                      "quorumctl: %s/%s must hold 16 to 128 ASCII characters, without blanks, "
-                      "quotes, backslashes or a leading '#'\n",
-                      directory, name);
-    }
-    buf_deinit(&content);
-    return is_good;
+    buf_consume(content, mark_size);
+    buf_truncate(content, text.size);
+    return is_good || init_files_fail("%s must hold 16 to 128 ASCII characters, without blanks, "
+                                      "quotes, backslashes or a leading '#'",
+                                      path);
 }
 
-static bool issue(const char *directory, const char *name, const struct tls_request *request)
+static bool read_text(const char *directory, const char *name, struct buf *out)
 {
-    struct buf certificate = {0};
-    const bool is_issued = tls_issue_certificate(request, &certificate);
-    if (!is_issued) {
-        (void)fprintf(stderr,
-                      "quorumctl: cannot issue %s/%s: a key is damaged or encrypted, or " CA_KEY
-                      " does not belong to " CA_CERTIFICATE
-                      "; restore them from your copy of the directory\n",
-                      directory, name);
-    }
-    const bool is_written = is_issued && init_files_write(directory, name, buf_slice(&certificate));
-    buf_deinit(&certificate);
-    return is_written;
+    char path[PATH_MAX];
+    buf_clear(out);
+    return init_files_read(directory, name, out) &&
+           trim_secret(init_files_path(directory, name, path), out);
 }
 
-/* The name is unique, so that a client can trust the CAs of several deployments. */
-static bool create_ca(const char *directory)
+/* The two are equal after an interrupted change, and there is then no old one yet. */
+static bool read_passwords(const char *directory, enum init_secret password, struct buf *present,
+                           struct buf *old)
 {
-    struct buf key = {0};
-    struct buf name = {0};
-    buf_append_format(&name, "Quorum CA ");
-    bool is_done = put_random(CA_NAME_BYTES, &name) && create(directory, CA_KEY, tls_issue_key) &&
-                   init_files_read(directory, CA_KEY, &key);
-    buf_append_byte(&name, '\0');
-    const struct tls_request request = {
-        .name = (const char *)buf_slice(&name).bytes, .days = CA_DAYS, .key = buf_slice(&key)};
-    is_done = is_done && issue(directory, CA_CERTIFICATE, &request);
-    buf_deinit(&key);
-    buf_deinit(&name);
-    return is_done;
-}
-
-/* Temporary keys would expire, so they are left out. */
-static bool put_aws(struct buf *out)
-{
-    static const char *const variables[] = {
-        "AWS_ACCESS_KEY_ID",       "AWS_SECRET_ACCESS_KEY",      "AWS_REGION",
-        "AWS_DEFAULT_REGION",      "AWS_ENDPOINT_URL",           "AWS_ENDPOINT_URL_S3",
-        "AWS_S3_ADDRESSING_STYLE", "AWS_SERVER_SIDE_ENCRYPTION", "AWS_SSE_KMS_KEY_ID"};
-    const char *token = getenv("AWS_SESSION_TOKEN");
-    for (size_t i = token != NULL && token[0] != '\0' ? 2 : 0;
-         i < sizeof(variables) / sizeof(variables[0]); i++) {
-        const char *value = getenv(variables[i]);
-        if (value == NULL || value[0] == '\0') {
-            continue;
-        }
-        buf_append_format(out, "%s=\"", variables[i]);
-        for (; *value != '\0'; value++) { /* as both the shell and systemd read it */
-            buf_append_format(out, strchr("\"\\$`", *value) != NULL ? "\\%c" : "%c", *value);
-        }
-        buf_append_format(out, "\"\n");
+    const struct init_secret_name *name = &init_secret_names[password];
+    const bool is_read =
+        read_text(directory, name->file, present) &&
+        (!init_files_exist(directory, name->old_file) || read_text(directory, name->old_file, old));
+    if (slice_equals(buf_slice(present), buf_slice(old))) {
+        buf_clear(old);
     }
-    return buf_size(out) > 0;
-}
-
-static bool load_aws(const char *directory, struct buf *out)
-{
-    if (init_files_exist(directory, AWS_SETTINGS)) {
-        return init_files_read(directory, AWS_SETTINGS, out);
-    }
-    return !put_aws(out) || init_files_write(directory, AWS_SETTINGS, buf_slice(out));
+    return is_read;
 }
 
 bool init_secrets_load(const char *directory, const struct init_plan *plan, bool is_new,
@@ -144,62 +71,79 @@ bool init_secrets_load(const char *directory, const struct init_plan *plan, bool
 {
     bool is_done = true;
     for (int i = 0; i < INIT_SECRETS && is_done; i++) {
-        is_done = (!is_new || create(directory, names[i], put_password)) &&
-                  read_text(directory, names[i], &out->texts[i]);
+        is_done =
+            (!is_new || init_files_create(directory, init_secret_names[i].file, put_password)) &&
+            read_text(directory, init_secret_names[i].file, &out->texts[i]);
     }
-    return is_done &&
-           (!is_new || init_files_exist(directory, CA_CERTIFICATE) || create_ca(directory)) &&
-           init_files_read(directory, CA_CERTIFICATE, &out->ca_certificate) &&
-           (strncmp(plan->archive, "s3:", 3) != 0 || load_aws(directory, &out->aws));
+    return is_done && (!is_new || init_ca_create(directory)) &&
+           init_files_read(directory, INIT_CA_TRUSTED, &out->ca_certificate) &&
+           (strncmp(plan->archive, "s3:", 3) != 0 || init_aws_load(directory, &out->aws));
 }
 
-/* The files may have been copied from another machine's folder. */
-static bool is_certified(const char *directory, const char *name, const char *key_name,
-                         const char *host)
+bool init_secrets_change(const char *directory, enum init_secret password, const char *path)
 {
-    struct buf certificate = {0};
-    struct buf key = {0};
-    const bool matches = init_files_exist(directory, key_name) &&
-                         init_files_exist(directory, name) &&
-                         init_files_read(directory, key_name, &key) &&
-                         init_files_read(directory, name, &certificate) &&
-                         tls_issue_matches(buf_slice(&certificate), buf_slice(&key), host);
-    buf_deinit(&certificate);
-    buf_deinit(&key);
-    return matches;
+    const struct init_secret_name *name = &init_secret_names[password];
+    struct buf old = {0};
+    struct buf present = {0};
+    struct buf next = {0};
+    bool is_done =
+        read_passwords(directory, password, &present, &old) &&
+        (path == NULL ? init_files_put_random(INIT_SECRET_BYTES, &next)
+                      : init_files_read_argument(path, &next) && trim_secret(path, &next));
+    if (is_done && buf_size(&old) > 0) {
+        is_done = init_files_fail("the user %s already has two passwords; 'quorumctl init' prints "
+                                  "the steps that finish that change",
+                                  name->user);
+    } else if (is_done && slice_equals(buf_slice(&present), buf_slice(&next))) {
+        is_done = init_files_fail(
+            "the new password is the one in %s; leave the present one there, and name another file",
+            name->file);
+    }
+    buf_append_byte(&present, '\n');
+    buf_append_byte(&next, '\n');
+    is_done = is_done && init_files_write(directory, name->old_file, buf_slice(&present)) &&
+              init_files_write(directory, name->file, buf_slice(&next));
+    buf_deinit(&old);
+    buf_deinit(&present);
+    buf_deinit(&next);
+    return is_done;
 }
 
-bool init_secrets_certify(const char *directory, const struct init_secrets *secrets,
-                          const struct init_machine *machine, const char *aliases, bool renews)
+/* It is not random, so that all copies of a directory from version 0.5.0 get the same. */
+static bool write_id(const char *directory, const struct init_secrets *secrets)
 {
-    char key_name[PATH_MAX];
-    char name[PATH_MAX];
-    (void)snprintf(key_name, sizeof(key_name), "machines/%s/node.key", machine->host);
-    (void)snprintf(name, sizeof(name), "machines/%s/node.crt", machine->host);
-    char hosts[INIT_HOST_BYTES + INIT_BALANCER_BYTES];
-    (void)snprintf(hosts, sizeof(hosts), "%s,%s", machine->host, aliases);
-    if (!renews && is_certified(directory, name, key_name, hosts)) {
-        return true;
-    }
-    struct buf key = {0};
-    struct buf ca_key = {0};
+    char hash[ACL_PASSWORD_BYTES];
+    acl_hash_password(buf_slice(&secrets->texts[INIT_CLUSTER_SECRET]), hash);
+    hash[ID_BYTES] = '\n';
+    return init_files_write(directory, INIT_ID, slice_of(hash, ID_BYTES + 1));
+}
+
+bool init_secrets_publish(const char *directory, struct init_secrets *secrets)
+{
     struct buf former = {0};
-    const bool is_done =
-        (!is_certified(directory, name, key_name, machine->host) ||
-         init_files_read(directory, name, &former)) &&
-        init_files_read(directory, CA_KEY, &ca_key) && create(directory, key_name, tls_issue_key) &&
-        init_files_read(directory, key_name, &key) &&
-        issue(directory, name,
-              &(struct tls_request){.name = machine->id,
-                                    .host = hosts,
-                                    .former = buf_slice(&former),
-                                    .days = INIT_CERTIFICATE_DAYS,
-                                    .key = buf_slice(&key),
-                                    .ca_certificate = buf_slice(&secrets->ca_certificate),
-                                    .ca_key = buf_slice(&ca_key)});
-    buf_deinit(&key);
-    buf_deinit(&ca_key);
+    struct buf lines = {0};
+    buf_clear(&secrets->ca_certificate);
+    bool is_done = init_files_read(directory, INIT_CA_TRUSTED, &secrets->ca_certificate) &&
+                   init_files_read_optional(directory, INIT_PASSWORDS, &former);
+    buf_append_format(&lines,
+                      "# quorumctl init writes this file for quorumctl rotate passwords.\n");
+    for (enum init_secret i = INIT_ADMIN_PASSWORD; i <= INIT_MONITOR_PASSWORD && is_done; i++) {
+        const size_t start = buf_size(&lines);
+        is_done = read_passwords(directory, i, &secrets->texts[i], &secrets->old_texts[i]);
+        buf_append_format(&lines, "%s ", init_secret_names[i].user);
+        buf_append_slice(&lines, buf_slice(&secrets->texts[i]));
+        buf_append(&lines, " ", buf_size(&secrets->old_texts[i]) > 0 ? 1 : 0);
+        buf_append_slice(&lines, buf_slice(&secrets->old_texts[i]));
+        buf_append_byte(&lines, '\n');
+        secrets->is_changed[i] =
+            buf_size(&former) > 0 &&
+            memmem(buf_slice(&former).bytes, buf_size(&former), buf_slice(&lines).bytes + start,
+                   buf_size(&lines) - start) == NULL;
+    }
+    is_done = is_done && init_files_write(directory, INIT_PASSWORDS, buf_slice(&lines)) &&
+              (init_files_exist(directory, INIT_ID) || write_id(directory, secrets));
     buf_deinit(&former);
+    buf_deinit(&lines);
     return is_done;
 }
 
@@ -207,7 +151,8 @@ void init_secrets_deinit(struct init_secrets *secrets)
 {
     for (int i = 0; i < INIT_SECRETS; i++) {
         buf_deinit(&secrets->texts[i]);
+        buf_deinit(&secrets->old_texts[i]);
     }
     buf_deinit(&secrets->ca_certificate);
-    buf_deinit(&secrets->aws);
+    init_aws_deinit(&secrets->aws);
 }

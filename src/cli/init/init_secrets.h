@@ -1,8 +1,13 @@
-/* init_secrets.h -- the keys, certificates and passwords of a deployment. No secret is replaced. */
+/* init_secrets.h -- the passwords and the other secrets of a deployment. */
 #ifndef QUORUM_CLI_INIT_INIT_SECRETS_H
 #define QUORUM_CLI_INIT_INIT_SECRETS_H
 
+#include "cli/init/init_aws.h"
 #include "cli/init/init_plan.h"
+
+#define INIT_PASSWORDS "passwords" /* for cli/cluster/ctl_passwords.h */
+#define INIT_ID                                                                                    \
+    "id" /* by which install.sh recognizes the deployment after all secrets have changed */
 
 enum init_secret {
     INIT_CLUSTER_SECRET,
@@ -14,13 +19,21 @@ enum init_secret {
     INIT_SECRETS
 };
 
-enum { INIT_CERTIFICATE_DAYS = 730 };
+struct init_secret_name {
+    const char *file;
+    const char *old_file; /* exists while two passwords work; NULL without a user */
+    const char *user;
+};
+
+extern const struct init_secret_name init_secret_names[INIT_SECRETS];
 
 /* Zeroed, it is empty. */
 struct init_secrets {
     struct buf texts[INIT_SECRETS]; /* without a line end */
+    struct buf old_texts[INIT_SECRETS];
+    bool is_changed[INIT_SECRETS]; /* the user had other passwords at the last run */
     struct buf ca_certificate;
-    struct buf aws; /* lines NAME="VALUE"; empty: the machines need a role */
+    struct init_aws aws;
 };
 
 /* Reads them. is_new: the missing ones are created first; otherwise a missing one is an error. For
@@ -28,11 +41,13 @@ struct init_secrets {
 MUST_CHECK bool init_secrets_load(const char *directory, const struct init_plan *plan, bool is_new,
                                   struct init_secrets *out);
 
-/* Creates a machine's key and certificate where they are missing. renews: it replaces the
- * certificate. aliases are further hosts, separated by commas; the former ones stay too. */
-MUST_CHECK bool init_secrets_certify(const char *directory, const struct init_secrets *secrets,
-                                     const struct init_machine *machine, const char *aliases,
-                                     bool renews);
+/* Makes a user's password the old one. The new one is in the file at path, or is random if path is
+ * NULL. Failures are printed. */
+MUST_CHECK bool init_secrets_change(const char *directory, enum init_secret password,
+                                    const char *path);
+
+/* Reads what a change may have written, and writes INIT_PASSWORDS and INIT_ID. */
+MUST_CHECK bool init_secrets_publish(const char *directory, struct init_secrets *secrets);
 
 void init_secrets_deinit(struct init_secrets *secrets);
 

@@ -2,6 +2,7 @@
 # install.sh -- installs this folder of 'quorumctl init' on its machine, and starts its services.
 #
 #     sudo ./install.sh                       run it again after each change; it restarts no node
+#     sudo ./install.sh --set-aside           stops the services and moves their data aside, before a restore
 #     sudo ./install.sh --restore [OPTION...]  first restores the archive; options of quorumctl restore
 #
 # The files go to /etc/quorum-deployment. The service quorum@N runs the node of shard N, with your
@@ -168,6 +169,16 @@ stop_single_node() {
 
 # ---- The installation ----
 
+# Version 0.5.0 installed no ID, and any one of its secrets may have changed since.
+is_same_deployment() {
+    if [ -e $target/id ]; then
+        cmp -s "$source/id" $target/id
+    else
+        cmp -s "$source/ca.crt" $target/ca.crt || cmp -s "$source/node.key" $target/node.key ||
+            grep -hs '^cluster-secret ' "$source"/*.conf | grep -qsxFf - $target/*.conf
+    fi
+}
+
 check_machine() {
     [ "$(id -u)" = 0 ] || fail 'run it as root, with sudo'
     [ -d /run/systemd/system ] || fail 'systemd does not run here; see docs/install.md for other ways to run a node'
@@ -180,13 +191,17 @@ check_machine() {
     if [ -e $target/machine.env ] && ! grep -qxF "HOST=$HOST" $target/machine.env; then
         fail "this folder is for $HOST, but this machine is $(sed -n 's/^HOST=//p' $target/machine.env); copy the right folder"
     fi
-    if [ -e $target/ca.crt ] && ! cmp -s "$source/ca.crt" $target/ca.crt; then
+    if [ -e $target/ca.crt ] && ! is_same_deployment; then
         fail "this machine belongs to another deployment. To give that up, stop its services, and move away $target and its data in /var/lib/quorum. To keep its keys, run 'quorumctl export FILE' before that, and 'quorumctl import FILE' after the installation"
     fi
     installed=$(sed -n 's/^REVISION=//p' $target/machine.env 2>/dev/null || true)
     if [ "$REVISION" -lt "${installed:-0}" ]; then
         fail "this folder is older than the installed one, and could bring back old passwords. Use the newest; if that is lost, delete $target/machine.env first"
     fi
+    [ -e "$source/node.crt" ] || fail "this folder has no certificate; 'quorumctl init' issues one, or prints what it needs"
+}
+
+check_nodes() {
     check_other_nodes
     for shard in $SHARDS; do
         if [ -e "$settings/$shard.conf" ] && ! is_deployed "$settings/$shard.conf"; then
@@ -212,6 +227,7 @@ copy_files() {
         [ -e "$settings/$shard.conf" ] ||
             printf '%s\n' "include $target/$shard.conf" '# Your own options go here.' |
             install -m 640 -o quorum -g quorum /dev/stdin "$settings/$shard.conf"
+        ! mountpoint -q "/var/lib/quorum/$shard" || install -d -m 700 -o quorum -g quorum "/var/lib/quorum/$shard"
     done
     install -d -m 700 -o quorum -g quorum /var/lib/quorum
 }
@@ -254,23 +270,64 @@ prepare_archiver() {
     } | write_unit quorum-archive
 }
 
-# No shard gets its name before all are restored, so a failed restore can be run again.
+# The running archiver's variables include those of your own files and units.
+try_archive() (
+    set -a && . $target/archive.env && cd /
+    process=$(systemctl show --property=MainPID --value quorum-archive)
+    while IFS= read -r line; do
+        [ -z "$line" ] || export "${line?}"
+    done <<END
+$(grep -zsiE '^(AWS_|SSL_CERT_|[a-z]+_proxy)\w*=' "/proc/$process/environ" | tr -d '\n' | tr '\0' '\n')
+END
+    # Status 2 comes from an earlier version of quorumctl.
+    output=$(runuser -u quorum -- "$quorumctl" backup --follow --dry-run --to "$ARCHIVE" --encryption-key $target/archive.key 2>&1) ||
+        [ $? = 2 ] || fail "the nodes run, but this machine ARCHIVES NOTHING: ${output#quorumctl: }
+The settings for S3 are in the deployment's secrets/aws.env. After a change, run 'quorumctl init', and install the folders again."
+)
+
+# ---- Restoring ----
+
+# A data directory may be a mount point, so it is never moved. It holds these other directories too.
+find_data() { # data directory, action of find...
+    [ ! -d "$1" ] || (cd "$1" && shift && find . -mindepth 1 -maxdepth 1 ! -name lost+found ! -name restoring \
+        ! -name 'replaced-*' ! -name 'removed-*' ! -name '[0-9]' ! -name '[0-9][0-9]' "$@")
+}
+
+move_aside() { # data directory, tests of find...
+    [ -n "$(find_data "$@")" ] || return 0
+    kept=$(mktemp -d "$1/replaced-$(date +%s).XXX")
+    find_data "$@" -exec mv -t "$kept" {} +
+    echo "The old data is in $kept. Delete it when you no longer need it."
+}
+
+# The services are disabled, so that a reboot starts no empty cluster.
+set_aside() {
+    systemctl --quiet disable --now quorum-archive
+    for shard in $SHARDS; do
+        is_deployed "$settings/$shard.conf" || continue
+        [ ! -e "$settings/$shard.conf" ] || read_options "$settings/$shard.conf" || fail "$options"
+        systemctl --quiet disable --now "quorum@$shard"
+        move_aside "$(data_of "$shard")"
+    done
+    # Version 0.5.0 left the files of the package's single node there.
+    [ ! -e $target/machine.env ] || systemctl --quiet is-active quorum || move_aside /var/lib/quorum ! -xtype d
+}
+
+# No shard gets its files before all are restored, so a failed restore can be run again.
 restore() { # options...
     [ -e $target/archive.env ] || fail 'this deployment has no archive; see docs/recovery.md for backup files'
     for shard in $SHARDS; do
         read_options "$settings/$shard.conf" || fail "$options"
         data=$(data_of "$shard")
-        ! mountpoint -q "$data" || fail "$data is a mount point; set data in $settings/$shard.conf to a subdirectory of it"
-        if systemctl --quiet is-active "quorum@$shard" || [ -n "$(ls -A "$data" 2>/dev/null)" ]; then
-            case $data in /var/lib/quorum/*) old=/var/lib/quorum ;; *) old=$(quote "$data") ;; esac
-            fail "$data is in use or has data. On all machines, first run: systemctl stop quorum-archive 'quorum@*'; mv -T $old $old.$(date +%s)"
+        if systemctl --quiet is-active "quorum@$shard" || [ -n "$(find_data "$data")" ]; then
+            fail "$data is in use or has data. On all machines, first run install.sh --set-aside"
         fi
     done
     case $HOST in *:*) host="[$HOST]" ;; *) host=$HOST ;; esac
     for shard in $RESTORED_SHARDS; do
-        draft=$(data_of "$shard").restoring
+        draft=$(data_of "$shard")/restoring
         [ ! -e "$draft/raft.db" ] || rm -r "$draft"
-        install -d -m 700 -o quorum -g quorum "$draft"
+        install -d -m 700 -o quorum -g quorum "${draft%/*}" "$draft"
         position=$shard
         for removed in $REMOVED_SHARDS; do position=$((position - (removed < shard))); done
         place=--shard=$position/$SHARDS_COUNT
@@ -283,9 +340,29 @@ restore() { # options...
     done
     for shard in $RESTORED_SHARDS; do
         data=$(data_of "$shard")
-        mv -T "$data.restoring" "$data"
+        find_data "$data/restoring" -exec mv -t "$data" {} +
+        rmdir "$data/restoring"
+        sync "$data"
     done
 }
+
+# The archive has the passwords of its time. Shard 0 passes the present ones on to the other shards.
+restore_passwords() {
+    case " $RESTORED_SHARDS " in *' 0 '*) ;; *) return 0 ;; esac
+    for try in $(seq 7200); do
+        systemctl --quiet is-active quorum@0 || break
+        ! env -i "$quorumctl" ping --ready --profile $target/profile >/dev/null 2>&1 || break
+        sleep 0.2
+    done
+    output=$(env -i "$quorumctl" rotate passwords $target/passwords --profile $target/profile) ||
+        fail "the data is restored, but OLD PASSWORDS MAY WORK. Correct the cause, and run: sudo quorumctl rotate passwords $target/passwords"
+    [ -n "$output" ] || return 0
+    echo "$output"
+    # A client may have logged in with an old password meanwhile.
+    for shard in $SHARDS; do systemctl restart "quorum@$shard"; done
+}
+
+# ---- Starting ----
 
 start_services() {
     systemctl daemon-reload
@@ -302,12 +379,23 @@ start_services() {
     fi
 }
 
-[ $# = 0 ] || [ "$1" = --restore ] || fail 'the only option is --restore, followed by options of quorumctl restore'
+action=${1:-}
+case $#$action in
+0 | 1--set-aside | $#--restore) ;;
+*) fail 'the options are --set-aside, or --restore followed by options of quorumctl restore' ;;
+esac
 check_machine
+if [ "$action" = --set-aside ]; then
+    set_aside
+    exit
+fi
+check_nodes
 stop_single_node
 copy_files
 limit_memory
 [ "$ARCHIVES" = no ] || prepare_archiver
 [ $# = 0 ] || { shift && restore "$@"; }
 start_services
+[ "$action" != --restore ] || restore_passwords
+[ "$ARCHIVES" = no ] || try_archive
 echo "$HOST runs its nodes. 'sudo quorumctl status' shows the cluster."

@@ -53,7 +53,8 @@ const char *requirepass_find_refusal(const struct replica *replica, const struct
         return NULL;
     }
     return "ERR ACL SETUSER cannot remove the password that requirepass sets on a node, so nothing "
-           "was changed. Add the new password with ACL SETUSER default >PASSWORD, then run CONFIG "
+           "was changed. Add the new password with ACL SETUSER default '>PASSWORD', then run "
+           "CONFIG "
            "SET requirepass \"\" on every node and remove it from the configuration";
 }
 
