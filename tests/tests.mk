@@ -200,7 +200,7 @@ $(BUILD)/integration: $(call objects,$(wildcard tests/integration/*.c) $(HARNESS
 	$(call link,-lhiredis)
 integration-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/integration
 tested-programs: integration-programs $(PRELOADED) \
-                 $(addprefix $(BUILD)/,chaos rolling quorum-fatal store-driver make-manual)
+                 $(addprefix $(BUILD)/,chaos rolling quorum-fatal store-driver make-manual delay-proxy)
 # Kill, pause, restart and add real nodes; TEST="start of a name" SHARDS=3
 test-integration: integration-programs
 	$(BUILD)/integration $(BUILD)/quorum $(if $(TEST),"$(TEST)")
