@@ -75,7 +75,7 @@ check 'its browser may ask' eval 'from_page -X OPTIONS -H "Access-Control-Reques
     grep "^Access-Control-Allow-Headers: .*Content-Type"'
 check 'and pass on the answer' eval 'from_page | grep "^Access-Control-Allow-Origin: https://app.example"'
 migrate() { ask MIGRATE localhost "$port" moved 1 5000; }
-check 'MIGRATE without TLS is told' eval 'ask SET moved here && migrate | grep "accepts only TLS"'
+check 'MIGRATE without TLS is told' eval 'ask SET moved here && migrate | grep "accepts only TLS.*set tls-cluster"'
 check 'MIGRATE with TLS' eval 'ask CONFIG SET tls-cluster yes && migrate | grep "^OK"'
 check 'the key has moved' prints here ask -n 1 GET moved
 counted 120 /usr/bin/python3 "$here/clients.py" "$port"

@@ -266,9 +266,15 @@ static void read_replies(struct migration *migration, struct slice replies, uint
         if (reply_read(replies, &element, &size) != PARSE_DONE) {
             return;
         }
+        const bool needs_tls = reply_is_error(replies, "ERR This port accepts only TLS");
         replies = slice_of(replies.bytes + size, replies.size - size);
         bool is_error = element.kind == REPLY_KIND_ERROR;
-        if (is_error) {
+        if (needs_tls) {
+            note_error(
+                migration, "ERR Target instance replied with error: ",
+                SLICE_LITERAL("ERR This port accepts only TLS. On the node that runs MIGRATE, set "
+                              "tls-cluster to yes, and tls-ca-cert-file to the target's CA"));
+        } else if (is_error) {
             note_error(migration, "ERR Target instance replied with error: ", element.text);
         }
         if (i < greetings) {
