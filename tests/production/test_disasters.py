@@ -6,24 +6,19 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from deployment import AS_APP, DOCTOR_WITHOUT_SPEED, HOSTS, Operator, members
 from lib.cluster import wait_until
 from machines import ROOT, Machines, build_image, docker
-from test_production import AS_APP, HOSTS, Operator, members, package
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 STANDBY = ["10.0.0.4", "10.0.0.5", "10.0.0.6"]
 
 
-def follow(operator: Operator, page: str, heading: str, block: int = 0) -> str:
+def steps(operator: Operator, page: str, heading: str, block: int = 0) -> str:
     section = (ROOT / f"docs/{page}.md").read_text().split(f"# {heading}\n")[1]
     script = re.findall(r"```sh\n(.*?)```", section, re.S)[block]
     numbers = " ".join(map(str, range(operator.shards)))
-    print(heading, flush=True)
-    return operator.run(script.replace('shards="0"', f'shards="{numbers}"').replace("quorumctl doctor", ""))
-
-
-def apply(operator: Operator, printed: str) -> None:
-    operator.run("\n".join(line for line in printed.splitlines() if line.startswith("    ") and "doctor" not in line))
+    return script.replace('shards="0"', f'shards="{numbers}"').replace("quorumctl doctor", "")  # await_voters runs it.
 
 
 def create(operator: Operator, hosts: list[str]) -> None:
@@ -42,9 +37,7 @@ def operator(build, package, shards) -> Iterator[Operator]:
     with Machines() as machines:
         operator = Operator(machines, shards)
         operator.prepare(build, package)
-        # Warnings about speed depend on where the test runs.
-        operator.doctor = """quorumctl doctor | awk '/^(warning|problem)/ && !/^warning.*to flush the log/ {
-            print; bad = 1 } END { exit bad || NR == 0 }'"""
+        operator.doctor = DOCTOR_WITHOUT_SPEED
         create(operator, HOSTS)
         for step in ("1. Write", "2. Install", "3. Connect"):
             operator.follow(step)
@@ -59,7 +52,7 @@ def test_lost_keys_and_two_lost_machines(operator):
     operator.await_archived()
     operator.run(f"BEFORE=$(date -u +%FT%T.%3NZ); {app} DEL {carts}; {app} SET z later-write")
     operator.await_archived("later-write")
-    assert follow(operator, "recovery", "Copy lost keys back").split()[-2:] == ["4", "OK"]
+    assert operator.run(steps(operator, "recovery", "Copy lost keys back")).split()[-2:] == ["4", "OK"]
     assert operator.run(f"{app} MGET {carts} z").split() == ["apples"] * 4 + ["later-write"]
     assert 0 < int(operator.run(f"{app} TTL cart:1")) <= 9000
 
@@ -68,8 +61,8 @@ def test_lost_keys_and_two_lost_machines(operator):
     create(operator, HOSTS[:2])
     installation = re.findall(r"for host.*?done", (ROOT / "docs/production.md").read_text(), re.S)[0]
     operator.run(installation.replace(" 10.0.0.3", ""))
-    follow(operator, "recovery", "Two of three machines are lost")
-    follow(operator, "recovery", "Rebuild from one machine")
+    operator.run(steps(operator, "recovery", "Two of three machines are lost"))
+    operator.run(steps(operator, "recovery", "Rebuild from one machine"))
     await_voters(operator, HOSTS)
     operator.machines.destroy(HOSTS[2])
     operator.expect_data()
@@ -80,7 +73,7 @@ def test_failover_and_back(operator):
     create(operator, STANDBY)
     for host in STANDBY:
         operator.run(f"scp build/deb/*.deb {host}: && ssh {host} sudo apt install -y './*.deb'")
-    apply(operator, follow(operator, "standby", "Set it up"))
+    operator.apply(steps(operator, "standby", "Set it up"))
     operator.eventually(f"printf 'SET kept 1\\nWAIT 5 1000\\n' | {AS_APP} -h 10.0.0.1 | grep -x 5")
     await_voters(operator, HOSTS)
 
@@ -88,19 +81,19 @@ def test_failover_and_back(operator):
     for host in HOSTS:
         docker("network", "disconnect", machines.network, machines.name(host))
     operator.run("kill $load || true")
-    assert follow(operator, "standby", "Fail over").count("raft.db: node") == 3 * operator.shards
-    follow(operator, "standby", "Fail over", 1)
-    follow(operator, "recovery", "Rebuild from one machine")
+    assert operator.run(steps(operator, "standby", "Fail over")).count("raft.db: node") == 3 * operator.shards
+    operator.run(steps(operator, "standby", "Fail over", 1))
+    operator.run(steps(operator, "recovery", "Rebuild from one machine"))
     await_voters(operator, STANDBY)
     operator.expect_data(STANDBY[1])
     assert operator.run(f"{AS_APP} -h {STANDBY[2]} INCR kept") == "2\n"
 
     for host in HOSTS:
         docker("network", "connect", "--ip", host, machines.network, machines.name(host))
-    apply(operator, follow(operator, "standby", "Go back"))
+    operator.apply(steps(operator, "standby", "Go back"))
     await_voters(operator, STANDBY)
     operator.run(f"(until [ -e stop ]; do {AS_APP} -h 10.0.0.5 -r 20 -i 0.05 INCR count || true; done; rm stop) >load.log 2>&1 &")
-    apply(operator, follow(operator, "standby", "Go back", 1))
+    operator.apply(steps(operator, "standby", "Go back", 1))
     await_voters(operator, HOSTS)
     replies = operator.run("touch stop; while [ -e stop ]; do sleep 0.1; done; cat load.log").splitlines()
     assert replies == [str(count + 1) for count in range(len(replies))]

@@ -374,7 +374,8 @@ bool catalog_has_conflict(const struct replica *replica)
     const struct shard_state *state = &replica->shards->state;
     return state->standing == SHARD_MEMBER &&
            shard_catalog_move_of(catalog, state->number) == NULL &&
-           memcmp(&catalog->shards[state->number].slots, &state->owned, sizeof(state->owned)) != 0;
+           (state->move.phase == MOVE_FROZEN || memcmp(&catalog->shards[state->number].slots,
+                                                       &state->owned, sizeof(state->owned)) != 0);
 }
 
 static void compare_slots(const struct replica *replica)

@@ -352,7 +352,11 @@ static bool drive(struct replica *replica)
         *source = (struct move_source){.move = state->move.number, .progress_ms = replica->now_ms};
     }
     source->failure = source->failure == MOVE_DONE ? find_failure(replica) : source->failure;
-    if (phase == MOVE_ACCEPTED) {
+    /* After a recovery from quorum loss, the target may have chunks from the lost leader. */
+    if (source->failure == MOVE_DONE && phase != MOVE_NONE && target.chunks > source->chunks_sent) {
+        source->failure = MOVE_LEADER_CHANGED;
+    }
+    if (phase == MOVE_ACCEPTED && state->move.phase == MOVE_FROZEN) {
         decide(replica, STEP_RELEASE, MOVE_DONE);
     } else if (phase == MOVE_REJECTED) {
         decide(replica, STEP_THAW, target.outcome);

@@ -280,7 +280,7 @@ void catalog_apply(struct replica *replica, const struct shard_step *step);
 void catalog_publish(struct replica *replica);
 /* All shards hash keys with one seed, so that a SCAN cursor is valid on each of them. */
 void catalog_adopt_hash_seed(struct replica *replica, uint64_t hash_seed);
-/* Whether this shard owns other slots than the catalog lists for it, outside a move. That happens
+/* Whether this shard serves other slots than the catalog lists for it, outside a move. That happens
  * only if quorumctl recover has lost steps of a move. */
 bool catalog_has_conflict(const struct replica *replica);
 void catalog_drive_turn(struct replica *replica);

@@ -1,5 +1,6 @@
 /* test_shard_identity.c -- copies, former nodes and old disks of a shard never serve beside it. */
 #include "lib/unit.h"
+#include "lib/unit_log.h"
 #include "replica/shard/shards_internal.h"
 #include "sim/lab_copy.h"
 #include "unit/replica/shard_lab.h"
@@ -241,6 +242,60 @@ UNIT_TEST(shard_identity, all_shards_can_be_recovered_at_once)
     expect(2, "MGET a b", "*2\r\n$1\r\n1\r\n$1\r\n1\r\n");
     CU_ASSERT(logged_generation(0, 1) == 2 && logged_generation(1, 0) == 2);
     shard_lab_close();
+}
+
+enum { BEFORE_MOVE, WHILE_EXPORTING, WHILE_FROZEN, AFTER_MOVE, MOMENTS };
+
+/* cuts has a digit for each shard, which is the moment at which its survivor falls behind. */
+static void cut_survivors(struct lab_node **survivors, uint32_t cuts, uint32_t moment)
+{
+    shard_lab_run(100);
+    for (uint32_t i = 0; i < 3; i++, cuts /= MOMENTS) {
+        if (cuts % MOMENTS == moment) {
+            survivors[i] = shard_lab.labs[i]->nodes;
+            survivors[i] += survivors[i] == shard_lab_leader(i);
+            lab_crash(survivors[i]);
+        }
+    }
+}
+
+UNIT_TEST(shard_identity, a_move_that_a_recovery_has_cut_ends_or_is_reported_as_a_conflict)
+{
+    for (uint32_t cuts = 0; cuts < MOMENTS * MOMENTS * MOMENTS; cuts++) {
+        struct lab_node *survivors[3] = {NULL};
+        unit_log_keep(LOGGER_ERROR);
+        open_shards(3);
+        cut_survivors(survivors, cuts, BEFORE_MOVE);
+        expect(1, "INCR a", ":2");
+        shard_lab_lose_steps(1U << STEP_IMPORT);
+        (void)shard_lab_begin_move(SHARD_LAB_SLOT_A, 2);
+        shard_lab_run_to_phase(1, MOVE_EXPORTING);
+        cut_survivors(survivors, cuts, WHILE_EXPORTING);
+        shard_lab_lose_steps(1U << STEP_ACCEPT);
+        shard_lab_run_to_phase(1, MOVE_FROZEN);
+        cut_survivors(survivors, cuts, WHILE_FROZEN);
+        shard_lab_lose_steps(0);
+        CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_DONE);
+        cut_survivors(survivors, cuts, AFTER_MOVE);
+        for (uint32_t i = 0; i < 3; i++) {
+            stop(i);
+            lab_copy_recover(survivors[i]);
+            lab_start(survivors[i]);
+        }
+        shard_lab_run(LONG_MS);
+        const bool has_conflict =
+            strstr(shard_lab_ask(0, "QUORUM SHARDS"), "conflict\r\n:1") != NULL;
+        CU_ASSERT(!has_conflict ||
+                  cuts % (1 + MOMENTS + MOMENTS * MOMENTS) != 0); /* equal digits */
+        if (!has_conflict) {
+            CU_ASSERT_PTR_NULL(shard_catalog_move_of(shards_catalog(survivors[0]->replica), 1));
+            const bool is_lost = cuts / MOMENTS % MOMENTS == BEFORE_MOVE;
+            expect(1, "INCR a", is_lost ? ":2" : ":3");
+            expect(2, "INCR a", is_lost ? ":3" : ":4");
+        }
+        CU_ASSERT(unit_log_count_kept("has lost part of a move") > 0 || !has_conflict);
+        shard_lab_close();
+    }
 }
 
 UNIT_TEST(shard_identity, a_shard_remembers_the_latest_former_generations_of_another)
