@@ -11,7 +11,7 @@ $(error Quorum builds only on Linux. To run it here, use: docker-compose up -d -
 endif
 
 # The layers, lowest first (tests/tidy checks who may include whom).
-PURE   := base raft kv wire script search command replica client archive
+PURE   := base raft kv wire script search command replica health client archive
 LAYERS_base    := base
 LAYERS_raft    := raft base
 LAYERS_kv      := kv base
@@ -20,13 +20,13 @@ LAYERS_script  := script $(LAYERS_wire)
 LAYERS_search  := search base
 LAYERS_command := command search kv $(LAYERS_script)
 LAYERS_replica := replica $(LAYERS_command)
-LAYERS_client  := client $(LAYERS_replica)
+LAYERS_client  := client health $(LAYERS_replica)
 LAYERS_storage := storage raft base
 LAYERS_tls     := tls base
 LAYERS_net     := net tls $(LAYERS_client)
 LAYERS_server  := server net tls storage $(LAYERS_client)
 LAYERS_archive := archive $(LAYERS_wire)
-LAYERS_cli     := cli archive tls storage $(LAYERS_replica)
+LAYERS_cli     := cli archive health tls storage $(LAYERS_replica)
 
 IS_GCC := $(findstring gcc version,$(shell $(CC) -v 2>&1))
 # gcc optimizes the layers of CORE as a whole, which saves a tenth of the server's work. The result is

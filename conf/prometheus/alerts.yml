@@ -97,6 +97,38 @@ groups:
           description: >-
             Compare it with ping. If ping is fast, one of the two machines is short of CPU time.
 
+      # ---- Findings of the nodes' health rules ----
+      - alert: QuorumDeploymentIncomplete
+        expr: >-
+          max without (instance) (quorum_health_findings{
+            rule=~"member_missing|shard_missing|archiver_missing|standby_archiver_missing"}) > 0
+        for: 10s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A part of the deployment is not running: {{ $labels.rule }}.'
+          description: Run quorumctl status, which names the part and the remedy.
+      - alert: QuorumExpectedMemberDown
+        expr: >-
+          max without (instance, rule) (quorum_health_findings{rule="member_down"}
+            and ignoring (rule) quorum_health_expects_members == 1) > 0
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} of the expected nodes do not respond to their peers.'
+          description: Run quorumctl status, which names the nodes and the remedy.
+      - alert: QuorumNeedsAttention
+        expr: >-
+          quorum_health_findings{rule=~"not_ready|maxmemory_too_high|disk_short|options_differ"} > 0
+          or quorum_health_findings{rule=~"certificate_early|certificate_rejected|shard_removed"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} reports {{ $labels.rule }}.'
+          description: Run INFO health on that node, or open its console, for the cause and the remedy.
+
       # ---- Writes ----
       - alert: QuorumWritesFail
         expr: increase(quorum_raft_proposals_failed_total[5m]) > 0

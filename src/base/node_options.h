@@ -125,6 +125,15 @@ OPTION(server, leader_priority, INTEGER, "leader-priority", "100", cluster, "N",
 OPTION(server, zone, STRING, "availability-zone", "", cluster, "NAME",
        "zone or data center in which this node runs, for clients and operators",
        .check = config_check_zone, .flags = CONFIG_MUTABLE)
+OPTION(server, expected_members, STRING, "expected-members", "", cluster, "ID,...",
+       "nodes that this shard should have; the health rules report a missing one",
+       .check = config_check_ids, .flags = CONFIG_MUTABLE)
+OPTION(replica, expected_shards, INTEGER, "expected-shards", "0", cluster, "N",
+       "number of shards below which the health rules report a problem",
+       RANGE(0, LIMIT_SHARDS), .flags = CONFIG_MUTABLE)
+OPTION(replica, expected_archivers, INTEGER, "expected-archivers", "0", cluster, "N",
+       "archivers that the health rules expect: 1 for an archive, 2 with a standby",
+       RANGE(0, 2), .flags = CONFIG_MUTABLE)
 OPTION(server, cluster_secret, STRING, "cluster-secret", "", cluster, "SECRET",
        "shared secret with which nodes authenticate each other; give two during a rotation",
        .check = config_check_secret, .flags = CONFIG_MUTABLE | CONFIG_SECRET | CONFIG_SEVERAL)

@@ -5,40 +5,23 @@
 #include <string.h>
 
 #include "base/number.h"
+#include "health/info_text.h"
 
 enum { LINE_BYTES = 2048, KEY_BYTES = 16 };
 
 bool ctl_info_value(const char *info, const char *key, char *out, size_t out_bytes)
 {
-    size_t key_size = strlen(key);
-    out[0] = '\0';
-    for (const char *line = info; *line != '\0'; line += strspn(line, "\r\n")) {
-        size_t size = strcspn(line, "\r\n");
-        if (size > key_size && strncmp(line, key, key_size) == 0 && line[key_size] == ':') {
-            (void)snprintf(out, out_bytes, "%.*s", (int)(size - key_size - 1), line + key_size + 1);
-            return true;
-        }
-        line += size;
-    }
-    return false;
+    return info_text_value(info, key, out, out_bytes);
 }
 
 uint64_t ctl_info_number(const char *info, const char *key, uint64_t fallback)
 {
-    char text[NUMBER_INT64_BYTES + 1];
-    uint64_t number = fallback;
-    if (ctl_info_value(info, key, text, sizeof(text)) &&
-        !number_parse_uint64(slice_of_string(text), &number)) {
-        return fallback;
-    }
-    return number;
+    return info_text_number(info, key, fallback);
 }
 
 bool ctl_info_disk_is_low(const char *info)
 {
-    char state[8];
-    (void)ctl_info_value(info, "raft_disk_state", state, sizeof(state));
-    return strcmp(state, "low") == 0;
+    return info_text_is(info, "raft_disk_state", "low");
 }
 
 /* Copies the value of "key=" in "key=value,key=value"; "" when it is not there. */

@@ -5,6 +5,7 @@
 
 #include "archive/log_time.h"
 #include "base/quote.h"
+#include "health/info_text.h"
 
 void ctl_text_quote(struct buf *out, struct slice bytes, size_t shown_max)
 {
@@ -29,18 +30,7 @@ void ctl_text_time(struct buf *out, int64_t unix_ms)
 
 void ctl_text_bytes(struct buf *out, uint64_t bytes)
 {
-    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB"};
-    if (bytes < 1024) {
-        buf_append_format(out, "%llu byte%s", (unsigned long long)bytes, bytes == 1 ? "" : "s");
-        return;
-    }
-    double value = (double)bytes / 1024;
-    size_t unit = 0;
-    while (value >= 1024 && unit + 1 < sizeof(units) / sizeof(units[0])) {
-        value /= 1024;
-        unit++;
-    }
-    buf_append_format(out, "%.1f %s", value, units[unit]);
+    info_text_put_size(out, bytes);
 }
 
 void ctl_text_size(char out[CTL_SIZE_BYTES], uint64_t bytes)

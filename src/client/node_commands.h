@@ -148,6 +148,10 @@ node_command node_debug_data;
 /* info.c: the text of INFO for the sections named (none: the default ones). */
 void info_write(struct session *session, const struct slice *sections, uint32_t sections_count,
                 struct buf *out);
+/* Stores the INFO fields that the health rules read in out, and returns them as a string. */
+struct host_facts;
+const char *info_write_health_facts(struct executor *executor, const struct host_facts *facts,
+                                    struct buf *out);
 /* Whether INFO with these sections has to stall first: stats/info_keyspace.h. */
 bool info_holds(struct session *session, const struct slice *sections, uint32_t sections_count);
 

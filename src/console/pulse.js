@@ -19,7 +19,7 @@ export const history = [];
 
 /** How to read a database: without a leader this node still tells what it has itself. */
 export function where(db) {
-  return {db, local: Boolean(latest.info) && !hasLeader(latest.members, latest.info)};
+  return {db, local: Boolean(latest.info) && !hasLeader(latest.info)};
 }
 
 /** The numbers of the shards that are unreachable, and of this node's shard if it has no leader. */
@@ -61,7 +61,7 @@ async function lookAtShards(isRepeat) {
 async function look(isRepeat) {
   try {
     const [text, list] = await Promise.all([
-      call(['INFO'], {milliseconds: ANSWER_MS}), get('cluster/members', ANSWER_MS)]);
+      call(['INFO', 'default', 'health'], {milliseconds: ANSWER_MS}), get('cluster/members', ANSWER_MS)]);
     const info = readInfo(text);
     const needsShards = info.shard_number || location.hash === '#shards';
     return {info, members: list.details, ...needsShards && await lookAtShards(isRepeat)};

@@ -24,7 +24,8 @@ struct host_facts {
     const char *executable;
     const char *config_file; /* "" when none */
     const char *data_directory;
-    const char *secret_override; /* see config_reload_secret_override */
+    const char *secret_override;  /* see config_reload_secret_override */
+    const char *expected_members; /* the option; may be NULL */
     const char *malloc_name;
     const char *run_id; /* 40 hexadecimal digits, new at every start */
     uint32_t process_id;

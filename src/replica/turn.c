@@ -37,6 +37,7 @@
 #include "replica/settings/first_users.h"
 #include "replica/settings/settings.h"
 #include "replica/settings/shared_options.h"
+#include "replica/shard/shard_archives.h"
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shards_turn.h"
 #include "replica/snapshot/catch_up.h"
@@ -405,6 +406,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     first_users_turn(replica);
     disk_full_turn(replica);
     replicas_up_turn(replica);
+    shard_archives_turn(replica);
     copies_turn(replica);
     recency_turn(replica);
     has_more = run_snapshots(replica) || has_more;

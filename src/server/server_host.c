@@ -103,6 +103,7 @@ static void fill_network(struct server *server, struct host_facts *facts)
     facts->links_count = peers.links_count;
     facts->links_without_tls = peers.links_without_tls;
     facts->links_without_secret = peers.links_without_secret;
+    facts->expected_members = server->config->expected_members;
     facts->secret_override = config_reload_secret_override(server->reload, server->config);
 }
 

@@ -79,6 +79,8 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         bytes_put_u64(out, info->is_behind);
         bytes_put_u64(out, info->lag_ms);
         bytes_put_u64(out, info->data_bytes);
+        bytes_put_u64(out, info->next_index);
+        bytes_put_u64(out, info->archivers);
     }
 }
 
@@ -152,6 +154,8 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
         out->is_behind = bytes_get_u64(reader) != 0;
         out->lag_ms = bytes_get_u64(reader);
         out->data_bytes = bytes_get_u64(reader);
+        out->next_index = bytes_get_u64(reader);
+        out->archivers = (uint32_t)bytes_get_u64(reader);
     }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
@@ -188,6 +192,8 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     out->is_behind = false;
     out->lag_ms = 0;
     out->data_bytes = 0;
+    out->next_index = 0;
+    out->archivers = 0;
     if (bytes_left(reader) > 0) {
         get_more_info(reader, out);
     }

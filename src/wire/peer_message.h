@@ -120,6 +120,8 @@ struct peer_node_info {
     bool is_behind;          /* replica/members/lag.h */
     uint64_t lag_ms;         /* 0: little, or not reported */
     uint64_t data_bytes;     /* roughly the size of a merged snapshot; 0: not reported */
+    uint64_t next_index;     /* after its last entry, so 1 without data; 0: not reported */
+    uint32_t archivers;      /* of a leader: its running archivers, plus 1; 0: not known */
 };
 
 /* A snapshot is told from any other by all four together. */

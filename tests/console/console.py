@@ -479,7 +479,8 @@ class Person:
     def sees_that_there_is_no_leader(self) -> None:
         self.cluster.nodes[0].kill()
         self.browser.reads("No leader: reads and writes are refused.")
-        self.browser.reads("node-2 can reach no other voter. Start node-1 and node-3")
+        for text in ("Start the nodes that are down", "node-1 is not responding.", "node-3 is not responding."):
+            self.browser.reads(text)
         self.keep("no-leader")
         self.browser.click("Keys")
         self.browser.click("queue")  # what this node has itself can be read

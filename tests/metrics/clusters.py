@@ -62,13 +62,13 @@ class Healthy(Watched):
 
 
 class Incomplete(Watched):
-    """The third node was never started."""
+    """The third node and the archiver were never started."""
 
     name = "incomplete"
-    alerts = {"QuorumMemberDown", "QuorumNoFailureTolerated"}
+    alerts = {"QuorumMemberDown", "QuorumNoFailureTolerated", "QuorumExpectedMemberDown", "QuorumDeploymentIncomplete"}
 
     def __init__(self, build: Path) -> None:
-        super().__init__(build, 3)
+        super().__init__(build, 3, "--expected-members=node-1,node-2,node-3", "--expected-archivers=1")
         self.absent = self.shards[0].pop()
 
     def ports_by_shard(self) -> dict[str, list[int]]:
@@ -233,7 +233,7 @@ class FullDisk(Watched):
     """There is room for some more log, and not for a snapshot with a large value in it."""
 
     name = "full-disk"
-    alerts = {"QuorumDiskNearlyFull", "QuorumDiskFull", "QuorumLogNotShrinking"}
+    alerts = {"QuorumDiskNearlyFull", "QuorumDiskFull", "QuorumLogNotShrinking", "QuorumNeedsAttention"}
     disk_bytes = 64 * MB
 
     def __init__(self, build: Path) -> None:

@@ -24,7 +24,7 @@ RESTORE = ("cli/ctl_until* cli/ctl_moment* cli/ctl_restore* cli/ctl_input* cli/c
 BACKUP = ("cli/ctl_backup* cli/ctl_copy* cli/ctl_series* cli/ctl_verify* cli/ctl_conn* "
           "cli/ctl_restore* cli/ctl_input* storage/backup* storage/offline* net/http_backup*")
 WATCH = ("cli/top_* cli/doctor_* cli/ctl_top* cli/ctl_doctor* cli/ctl_findings* cli/ctl_survey* "
-         "cli/ctl_status* cli/ctl_verdict* cli/ctl_info* cli/ctl_table*")
+         "cli/ctl_status* cli/ctl_verdict* cli/ctl_info* health/* cli/ctl_table*")
 SNAPSHOTS = ("storage/state_* storage/snapshot_* storage/received* server/server_state* "
              "replica/snapshot_*")
 FOUNDING = "server/server_founding* server/server_join* net/peer_join* replica/membership*"

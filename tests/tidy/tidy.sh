@@ -9,7 +9,7 @@ set -u
 export LC_ALL=C
 
 build=${1:?the build directory is missing}
-pure='base raft kv wire script search command replica client archive'
+pure='base raft kv wire script search command replica health client archive'
 sources=$(find src tests -name '*.c' -o -name '*.h' | sort)
 headers=$(find src -name '*.h' | sort)
 modules=$(find src -name '*.c' | sort)
@@ -33,14 +33,15 @@ allowed() {
     search) echo base search ;;
     command) echo base kv wire script search command ;;
     replica) echo base raft kv wire script search command replica ;;
-    client) echo base raft kv wire script search command replica client ;;
+    health) echo base health ;;
+    client) echo base health raft kv wire script search command replica client ;;
     archive) echo base raft wire archive ;;
     storage) echo base raft storage ;;
     tls) echo base tls ;;
     net) echo base raft wire replica client tls net ;;
     server) echo base raft kv wire command replica client storage tls net server ;;
     console) echo console ;; # pages for browsers, which net puts into the program
-    cli) echo base raft kv wire search command replica archive storage tls cli ;; # for files of data, and to replay logs
+    cli) echo base health raft kv wire search command replica archive storage tls cli ;; # for files of data, and to replay logs
     manual) echo base command server cli manual ;; # its own tables, and those of the programs it describes
     esac
 }

@@ -11,9 +11,6 @@
 /* Names and reasons that nodes tell are limited; what is longer is cut. */
 enum { TEXT_BYTES = 1024 };
 
-const char *const ctl_grade_names[] = {
-    [CTL_WELL] = "ok", [CTL_HINT] = "hint", [CTL_WARNING] = "warning", [CTL_PROBLEM] = "problem"};
-
 static char *format_text(const char *format, va_list arguments)
 {
     char text[TEXT_BYTES];
@@ -28,7 +25,7 @@ void ctl_findings_add(struct ctl_findings *findings, enum ctl_grade grade, const
     findings->items =
         mem_realloc(findings->items, (size_t)(findings->count + 1) * sizeof(*findings->items));
     findings->items[findings->count++] =
-        (struct ctl_finding){grade, format_text(format, arguments), mem_copy_string("")};
+        (struct ctl_finding){grade, format_text(format, arguments), mem_copy_string(""), NULL};
     va_end(arguments);
 }
 
@@ -76,7 +73,7 @@ void ctl_findings_write_brief(const struct ctl_findings *findings, enum ctl_grad
             if ((int)item->grade != grade) {
                 continue;
             }
-            buf_append_format(out, "%-*s", COLUMN, ctl_grade_names[grade]);
+            buf_append_format(out, "%-*s", COLUMN, health_severity_names[grade]);
             ctl_text_wrap(out, COLUMN, slice_of_string(item->text));
             if (item->remedy[0] != '\0') {
                 buf_append_format(out, "%*s", COLUMN + 3, "-> ");
@@ -100,9 +97,11 @@ json_t *ctl_findings_json(const struct ctl_findings *findings)
     json_t *all = json_array();
     for (int i = 0; i < findings->count; i++) {
         const struct ctl_finding *item = &findings->items[i];
-        (void)json_array_append_new(all, json_pack("{s:s, s:s, s:s}", "grade",
-                                                   ctl_grade_names[item->grade], "text", item->text,
-                                                   "remedy", item->remedy));
+        (void)json_array_append_new(
+            all, json_pack("{s:s, s:s, s:s, s:s*, s:s*}", "grade",
+                           health_severity_names[item->grade], "text", item->text, "remedy",
+                           item->remedy, "rule", item->rule == NULL ? NULL : item->rule->name,
+                           "alert", item->rule == NULL ? NULL : item->rule->alert));
     }
     return all;
 }

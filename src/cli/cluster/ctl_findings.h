@@ -6,18 +6,20 @@
 
 #include "base/buf.h"
 #include "base/result.h"
+#include "health/rules.h"
 
 enum ctl_grade {
-    CTL_WELL,
-    CTL_HINT, /* nothing is wrong, but something may be worth doing */
-    CTL_WARNING,
-    CTL_PROBLEM,
+    CTL_WELL = HEALTH_OK,
+    CTL_HINT = HEALTH_HINT, /* nothing is wrong, but something may be worth doing */
+    CTL_WARNING = HEALTH_WARNING,
+    CTL_PROBLEM = HEALTH_PROBLEM,
 };
 
 struct ctl_finding {
     enum ctl_grade grade;
     char *text;
-    char *remedy; /* "": none */
+    char *remedy;                   /* "": none */
+    const struct health_rule *rule; /* NULL: only quorumctl makes this check */
 };
 
 /* Begins as {0}. */
@@ -25,9 +27,6 @@ struct ctl_findings {
     struct ctl_finding *items;
     int count;
 };
-
-/* "ok", "hint", "warning", "problem". */
-extern const char *const ctl_grade_names[];
 
 /* Adds one line. */
 void ctl_findings_add(struct ctl_findings *findings, enum ctl_grade grade, const char *format, ...)

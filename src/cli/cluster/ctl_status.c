@@ -88,17 +88,6 @@ static void add_node(struct ctl_table *table, const struct ctl_survey *survey,
                                                          : "ok"});
 }
 
-/* What each says of the others' options. */
-static void write_differences(const struct ctl_survey *survey, struct buf *out)
-{
-    for (int i = 0; i < survey->nodes_count; i++) {
-        const struct ctl_node *node = &survey->nodes[i];
-        for (int j = 0; j < node->differences_count; j++) {
-            buf_append_format(out, "%s: %s\n", node->member.id, node->differences[j]);
-        }
-    }
-}
-
 /* The node's max-feature-level; 0 if it has no cap or does not respond. */
 static uint64_t level_max_of(const struct ctl_node *node)
 {
@@ -145,13 +134,14 @@ static void write_level(const struct ctl_survey *survey, struct buf *out)
     buf_append_format(out, "\n");
 }
 
-static void write_lags(const struct ctl_survey *survey, struct buf *out)
+static bool is_any_behind(const struct ctl_survey *survey)
 {
-    struct ctl_findings findings = {0};
-    ctl_verdict_catching_up(survey, &findings);
-    ctl_verdict_archives(survey, &findings);
-    ctl_findings_write(&findings, out);
-    ctl_findings_clear(&findings);
+    for (int i = 0; i < survey->nodes_count; i++) {
+        if (survey->nodes[i].is_behind && ctl_quarantine_index(&survey->nodes[i]) == 0) {
+            return ctl_verdict_can_serve(survey);
+        }
+    }
+    return false;
 }
 
 static void print_table(const struct ctl_survey *survey)
@@ -178,10 +168,9 @@ static void print_table(const struct ctl_survey *survey)
             survey->followers_of_it, survey->voters,
             ctl_survey_is_well(survey) ? "" : ": no majority");
     }
-    ctl_quarantine_write(survey, &out);
-    write_differences(survey, &out);
+    ctl_verdict_write(survey, HEALTH_STATE, &out);
     write_level(survey, &out);
-    write_lags(survey, &out);
+    ctl_verdict_write(survey, HEALTH_GENERAL | (is_any_behind(survey) ? HEALTH_LAG : 0), &out);
     ctl_text_flush(&out);
     buf_deinit(&out);
 }
@@ -239,11 +228,16 @@ static json_t *json_survey(const struct ctl_survey *survey)
     const char *leader = survey->leader < 0 ? NULL : survey->nodes[survey->leader].member.id;
     const char *waits_for;
     uint64_t level = ctl_survey_level(survey, &waits_for);
-    return json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s, s:o}", "well",
+    struct ctl_findings findings = {0};
+    ctl_verdict(survey, &findings);
+    json_t *found = ctl_findings_json(&findings);
+    ctl_findings_clear(&findings);
+    return json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s, s:o, s:o}", "well",
                      ctl_verdict_can_serve(survey), "cluster_id", survey->cluster_id, "leader",
                      leader, "voters", survey->voters, "voters_following", survey->followers_of_it,
                      "nodes", nodes, "level", json_number(level), "level_waits_for", waits_for,
-                     "archive_lag_ms", json_number(ctl_verdict_archive_lag_ms(survey)));
+                     "archive_lag_ms", json_number(ctl_verdict_archive_lag_ms(survey)), "findings",
+                     found);
 }
 
 /* Prints a shard's table, or appends its object to list if that is not NULL. own: the survey of the
@@ -412,7 +406,8 @@ const struct ctl_command ctl_command_status = {
             "After the table, status lists options that should be the same on all nodes but\n"
             "differ. It also shows the cluster's feature level, which rises once every member\n"
             "runs a version that supports a higher one, and the nodes whose max-feature-level\n"
-            "caps it. See docs/monitoring.md.\n\n"
+            "caps it. Other warnings and problems follow (JSON: findings), and do not change\n"
+            "the exit status. See docs/monitoring.md.\n\n"
             "A sharded cluster has one table for each shard, and the exit status is that of\n"
             "the worst. In JSON, the array shards has an object for each. The other fields,\n"
             "except well, describe the shard of the node that was asked. Keys that a\n"

@@ -1,4 +1,4 @@
-/* ctl_verdict.h -- what is wrong with a cluster, and what to do, by what its nodes say. */
+/* ctl_verdict.h -- applies the health rules to a survey of one shard. */
 #ifndef QUORUM_CLI_CLUSTER_CTL_VERDICT_H
 #define QUORUM_CLI_CLUSTER_CTL_VERDICT_H
 
@@ -16,12 +16,7 @@ bool ctl_verdict_can_serve(const struct ctl_survey *survey);
  * there is no archive. */
 uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey);
 
-enum { CTL_ARCHIVE_LAG_MS_MAX = 60 * 1000 };
-
-/* The part of ctl_verdict that reports lagging nodes and the remaining failure tolerance. */
-void ctl_verdict_catching_up(const struct ctl_survey *survey, struct ctl_findings *out);
-
-/* The part of ctl_verdict that warns of an archive that lags more. */
-void ctl_verdict_archives(const struct ctl_survey *survey, struct ctl_findings *out);
+/* Appends a line for each finding of some groups of rules (bits of enum health_group). */
+void ctl_verdict_write(const struct ctl_survey *survey, unsigned groups, struct buf *out);
 
 #endif

@@ -21,7 +21,7 @@ static void print(const struct ctl_findings *findings)
 {
     struct buf out = {0};
     for (int i = 0; i < findings->count; i++) {
-        buf_append_format(&out, "%-8s ", ctl_grade_names[findings->items[i].grade]);
+        buf_append_format(&out, "%-8s ", health_severity_names[findings->items[i].grade]);
         ctl_finding_write(&findings->items[i], &out);
         buf_append_byte(&out, '\n');
     }
@@ -36,7 +36,8 @@ static void print_brief(const struct ctl_findings *findings)
     buf_append_format(&out, "%s", buf_size(&out) > 0 ? "\n" : "");
     for (enum ctl_grade grade = CTL_PROBLEM; grade > CTL_WELL; grade--) {
         const int count = ctl_findings_count(findings, grade);
-        buf_append_format(&out, "%d %s%s, ", count, ctl_grade_names[grade], count == 1 ? "" : "s");
+        buf_append_format(&out, "%d %s%s, ", count, health_severity_names[grade],
+                          count == 1 ? "" : "s");
     }
     buf_append_format(&out, "%d ok (--full lists all)\n", ctl_findings_count(findings, CTL_WELL));
     ctl_text_flush(&out);
@@ -55,7 +56,7 @@ static void print_json(const struct ctl_findings *findings)
 static void examine_cluster(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     ctl_verdict(survey, out);
-    if (ctl_verdict_archive_lag_ms(survey) < CTL_ARCHIVE_LAG_MS_MAX) {
+    if (ctl_verdict_archive_lag_ms(survey) < HEALTH_ARCHIVE_LAG_MS) {
         ctl_findings_add(out, CTL_WELL, "the continuous archive is less than a minute behind");
     }
     doctor_judge_cluster(survey, out);
@@ -89,6 +90,12 @@ static void examine_all(const struct ctl_target *asked, const struct ctl_survey 
     ctl_shards_release(&shards);
 }
 
+static bool expects_archive(const struct ctl_survey *survey)
+{
+    const char *info = survey->leader < 0 ? NULL : survey->nodes[survey->leader].info;
+    return info != NULL && ctl_info_number(info, "expected_archivers", 0) > 0;
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     struct ctl_findings findings = {0};
@@ -108,7 +115,8 @@ static enum ctl_exit run(const struct ctl_options *options)
     doctor_examine_machine(survey, options->data != NULL || options->conf != NULL, &findings);
     bool is_done = options->data == NULL || doctor_measure_disk(options->data, &findings);
     is_done = (options->conf == NULL || doctor_check_config(options->conf, &findings)) && is_done;
-    if (is_answered && ctl_verdict_archive_lag_ms(survey) == CTL_UNKNOWN) {
+    if (is_answered && ctl_verdict_archive_lag_ms(survey) == CTL_UNKNOWN &&
+        !expects_archive(survey)) {
         ctl_findings_add(&findings, CTL_HINT, "doctor cannot check whether you have backups");
         ctl_findings_remedy(&findings,
                             "for regular backups, run quorumctl backup --to DIR --every 1h");

@@ -2,7 +2,6 @@
 #include "cli/doctor/doctor_cluster.h"
 
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/min_max.h"
@@ -12,7 +11,6 @@
 
 enum {
     CLOCKS_APART_MS = 2000, /* as the alert QuorumClockOff has it */
-    CERTIFICATE_DAYS = 30,  /* from then on the nodes' logs warn, too */
     LINKS_A_PEER = 2,       /* one that each of the two has made */
 };
 
@@ -168,27 +166,9 @@ static void judge_room(const struct ctl_survey *survey, struct ctl_findings *out
             continue;
         }
         uint64_t free = ctl_info_number(node->info, "disk_free_bytes", CTL_UNKNOWN);
-        uint64_t data = ctl_info_number(node->info, "used_memory_dataset", 0);
-        data += ctl_info_number(node->info, "cold_bytes", 0);
         least = free < least ? free : least;
         judge_maxdata(node, out);
-        const uint64_t shortfall = ctl_info_number(node->info, "disk_shortfall_bytes", 0);
-        const uint64_t missing = ctl_info_number(node->info, "disk_missing_bytes", 0);
-        const bool is_nearly_full = free < data || node->is_disk_low;
-        if (is_nearly_full || shortfall > 0) {
-            is_well = false;
-            ctl_text_size(room, free);
-            ctl_findings_add(out, CTL_WARNING, "the disk of %s has %s left: %s", node->member.id,
-                             room,
-                             is_nearly_full ? "the next snapshot may not fit"
-                                            : "the space for merges is running out");
-            const uint64_t wanted = max_u64(shortfall, missing);
-            ctl_text_size(room, wanted);
-            ctl_findings_remedy(out,
-                                "free up disk space, for example in the damaged-TIME folders of "
-                                "finished repairs, or enlarge the file system%s%s",
-                                wanted == 0 ? "" : " by at least ", wanted == 0 ? "" : room);
-        }
+        is_well = is_well && !health_lacks_space(node->info);
     }
     if (is_well && least != CTL_UNKNOWN) {
         ctl_text_size(room, least);
@@ -230,54 +210,25 @@ static void judge_memory_limits(const struct ctl_survey *survey, struct ctl_find
 
 /* ---- Certificates ---- */
 
-/* False: it has reported a finding. */
-static bool judge_tls_files(const struct ctl_node *node, struct ctl_findings *out)
-{
-    uint64_t wait_s = ctl_info_number(node->info, "tls_certificate_valid_in_seconds", 0);
-    bool is_rejected = ctl_info_number(node->info, "tls_files_rejected", 0) != 0;
-    if (wait_s > 0) {
-        ctl_findings_add(out, CTL_PROBLEM, "the certificate of %s is not valid for another %llu s",
-                         node->member.id, (unsigned long long)wait_s);
-        ctl_findings_remedy(out, "check the node's clock, or give it a certificate that is valid");
-    }
-    if (is_rejected) {
-        ctl_findings_add(out, CTL_WARNING,
-                         "%s has rejected its changed TLS files, and keeps the previous "
-                         "certificates",
-                         node->member.id);
-        ctl_findings_remedy(out, "the node's log shows the cause; correct the files before the "
-                                 "node restarts");
-    }
-    return wait_s == 0 && !is_rejected;
-}
-
+/* The health rules report the certificates that are not in order. */
 static void judge_certificates(const struct ctl_survey *survey, struct ctl_findings *out)
 {
-    long long least = CERTIFICATE_DAYS;
-    bool has_any = false;
-    bool are_usable = true;
+    uint64_t least = CTL_UNKNOWN;
     for (int i = 0; i < survey->nodes_count; i++) {
-        const struct ctl_node *node = &survey->nodes[i];
-        char text[32];
-        if (!node->is_reachable ||
-            !ctl_info_value(node->info, "tls_certificate_days_left", text, sizeof(text))) {
+        const char *info = survey->nodes[i].info;
+        if (info == NULL || strstr(info, "tls_certificate_days_left:") == NULL) {
             continue;
         }
-        long long days = strtoll(text, NULL, 10); /* One that has ended has fewer than none. */
-        least = !has_any || days < least ? days : least;
-        has_any = true;
-        are_usable = judge_tls_files(node, out) && are_usable;
-        if (days < CERTIFICATE_DAYS) {
-            ctl_findings_add(out, days < 0 ? CTL_PROBLEM : CTL_WARNING,
-                             days < 0 ? "the certificate of %s expired %lld days ago"
-                                      : "the certificate of %s expires in %lld days",
-                             node->member.id, days < 0 ? -days : days);
-            ctl_findings_remedy(out, "the node's log shows whether this is its own certificate or "
-                                     "a CA's; replace its file, which the node then reloads");
+        least = min_u64(least, ctl_info_number(info, "tls_certificate_days_left", 0));
+        if (least < HEALTH_CERTIFICATE_DAYS ||
+            ctl_info_number(info, "tls_files_rejected", 0) != 0 ||
+            ctl_info_number(info, "tls_certificate_valid_in_seconds", 0) != 0) {
+            return;
         }
     }
-    if (has_any && are_usable && least >= CERTIFICATE_DAYS) {
-        ctl_findings_add(out, CTL_WELL, "all certificates are valid for %lld days or more", least);
+    if (least != CTL_UNKNOWN) {
+        ctl_findings_add(out, CTL_WELL, "all certificates are valid for %llu days or more",
+                         (unsigned long long)least);
     }
 }
 

@@ -83,6 +83,7 @@ static void examine_shard(uint32_t shard, const struct ctl_survey *survey, docto
         ctl_findings_add(out, findings.items[i].grade, "shard %u: %s", shard,
                          findings.items[i].text);
         ctl_findings_remedy(out, "%s", findings.items[i].remedy);
+        out->items[out->count - 1].rule = findings.items[i].rule;
     }
     ctl_findings_clear(&findings);
 }

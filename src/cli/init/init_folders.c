@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/min_max.h"
 #include "cli/ctl_profile.h"
 #include "cli/init/init_clients.h"
 #include "cli/init/init_files.h"
@@ -98,11 +99,29 @@ static void put_membership(struct job *job, const struct init_machine *machine, 
     }
 }
 
+static void put_expectations(struct job *job, uint32_t shard)
+{
+    const struct init_plan *plan = job->plan;
+    struct buf *out = &job->text;
+    buf_append_format(out,
+                      "\n# These options are in effect, except in version 0.5.0.\n"
+                      "#if-supported expected-shards %u\n"
+                      "#if-supported expected-archivers %u\n"
+                      "#if-supported expected-members ",
+                      init_plan_count_shards(plan),
+                      plan->archive[0] == '\0' ? 0 : min_u32(ARCHIVERS, plan->machines_count));
+    for (uint32_t i = 0; i < init_plan_count_members(plan, shard); i++) {
+        buf_append_format(out, "%s%s", i == 0 ? "" : ",", init_plan_member(plan, shard, i)->id);
+    }
+    buf_append_byte(out, '\n');
+}
+
 static void write_node(struct job *job, const struct init_machine *machine, uint32_t shard)
 {
     struct buf *out = &job->text;
     buf_append_format(out, GENERATED "# Put your own options into /etc/quorum/%u.conf.\n\n", shard);
     put_membership(job, machine, shard);
+    put_expectations(job, shard);
     buf_append_format(
         out,
         "\nbind * -::*\nport %u\nredis 0\ntls-port %u\nhttp 0\nhttps %u\nhealth-port %u\n\n"

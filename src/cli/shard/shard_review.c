@@ -113,7 +113,7 @@ void shard_review_print_scripts(const struct ctl_shards *shards)
     struct buf out = {0};
     ctl_spanning_finish(&spanning, &findings);
     for (int i = 0; i < findings.count; i++) {
-        buf_append_format(&out, "%s: ", ctl_grade_names[findings.items[i].grade]);
+        buf_append_format(&out, "%s: ", health_severity_names[findings.items[i].grade]);
         ctl_finding_write(&findings.items[i], &out);
         buf_append_byte(&out, '\n');
     }

@@ -22,6 +22,7 @@
 #include "client/stats/info_allocator.h"
 #include "client/stats/info_keyspace.h"
 #include "client/stats/info_raft.h"
+#include "client/stats/node_health.h"
 #include "client/stats/shard_figures.h"
 #include "command/command_modules.h"
 #include "command/scripting/script_store.h"
@@ -64,6 +65,31 @@ static void human(char *text, size_t size, uint64_t bytes)
     (void)snprintf(text, size, unit == 0 ? "%.0f%c" : "%.2f%c", value, units[unit]);
 }
 
+static long long wall_time_us(const struct info *info)
+{
+    return replica_host(info->replica)->wall_us(replica_host(info->replica)->context);
+}
+
+static void certificates(struct info *info, long long wall_us)
+{
+    const struct host_facts *facts = info->facts;
+    if (facts->certificate_ends_s != 0) {
+        LINE("tls_certificate_days_left:%lld\r\n",
+             (facts->certificate_ends_s - wall_us / 1000000) / 86400);
+        long long wait_s = facts->certificate_begins_s - wall_us / 1000000;
+        LINE("tls_certificate_valid_in_seconds:%lld\r\ntls_files_rejected:%d\r\n",
+             wait_s > 0 ? wait_s : 0, facts->has_refused_tls_files);
+    }
+}
+
+static void expectations(struct info *info)
+{
+    const struct replica_options *options = replica_options(info->replica);
+    const char *members = info->facts->expected_members;
+    LINE("expected_members:%s\r\nexpected_shards:%u\r\nexpected_archivers:%u\r\n",
+         members == NULL ? "" : members, options->expected_shards, options->expected_archivers);
+}
+
 static void server(struct info *info)
 {
     const struct host_facts *facts = info->facts;
@@ -77,14 +103,8 @@ static void server(struct info *info)
          facts->redis_port != 0 ? facts->redis_port : facts->redis_tls_port);
     LINE("http_port:%u\r\nraft_port:%u\r\n", facts->http_port, facts->raft_port);
     LINE("tls_port:%u\r\nhttps_port:%u\r\n", facts->redis_tls_port, facts->https_port);
-    long long wall_us = replica_host(info->replica)->wall_us(replica_host(info->replica)->context);
-    if (facts->certificate_ends_s != 0) {
-        LINE("tls_certificate_days_left:%lld\r\n",
-             (facts->certificate_ends_s - wall_us / 1000000) / 86400);
-        long long wait_s = facts->certificate_begins_s - wall_us / 1000000;
-        LINE("tls_certificate_valid_in_seconds:%lld\r\ntls_files_rejected:%d\r\n",
-             wait_s > 0 ? wait_s : 0, facts->has_refused_tls_files);
-    }
+    const long long wall_us = wall_time_us(info);
+    certificates(info, wall_us);
     LINE("server_time_usec:%lld\r\n", wall_us);
     LINE("uptime_in_seconds:%llu\r\nuptime_in_days:%llu\r\n", (u64)facts->uptime_ms / 1000,
          (u64)facts->uptime_ms / 86400000);
@@ -94,6 +114,7 @@ static void server(struct info *info)
     LINE("quorum_commit:%s\r\n", version_commit());
     LINE("cluster_mode_option:%d\r\n", replica_options(info->replica)->is_cluster);
     LINE("availability_zone:%s\r\n", replica_placement(info->replica, info->figures.self)->zone);
+    expectations(info);
 }
 
 static void clients(struct info *info)
@@ -226,6 +247,7 @@ static void persistence(struct info *info)
          (u64)facts->storage_kept_bytes);
     LINE("archives:%u\r\narchive_lag_ms:%lld\r\n", shard_archives_count(info->replica),
          (long long)shard_archives_lag_ms(info->replica));
+    LINE("archivers:%lld\r\n", (long long)shard_archives_count_archivers(info->replica));
     /* Raft's log is the append-only file: it has every write before that is acknowledged. */
     LINE("aof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n");
     LINE("aof_last_rewrite_time_sec:-1\r\naof_current_rewrite_time_sec:-1\r\n");
@@ -452,6 +474,32 @@ static void raft(struct info *info)
     info_raft(info->out, info->replica, &info->figures, info->facts);
 }
 
+const char *info_write_health_facts(struct executor *executor, const struct host_facts *facts,
+                                    struct buf *out)
+{
+    struct info info = {
+        .out = out, .replica = executor->replica, .executor = executor, .facts = facts};
+    replica_get_figures(info.replica, &info.figures);
+    buf_append_format(out, "connected_clients:%u\r\nmaxclients:%u\r\n", executor->clients_count,
+                      facts->clients_max);
+    certificates(&info, wall_time_us(&info));
+    expectations(&info);
+    memory(&info);
+    persistence(&info);
+    shard_figures_write_info(executor, out);
+    raft(&info);
+    buf_append_byte(out, '\0');
+    return (const char *)buf_slice(out).bytes;
+}
+
+static void health_section(struct info *info)
+{
+    struct buf facts = {0};
+    node_health_write_info(info->replica,
+                           info_write_health_facts(info->executor, info->facts, &facts), info->out);
+    buf_deinit(&facts);
+}
+
 static const struct section {
     const char *name; /* lower case, as clients ask for it */
     const char *title;
@@ -472,6 +520,7 @@ static const struct section {
     {"latencystats", "Latencystats", latencystats, false},
     {"cluster", "Cluster", cluster, true},
     {"raft", "Raft", raft, true},
+    {"health", "Health", health_section, false},
     {"keyspace", "Keyspace", keyspace, true},
 };
 

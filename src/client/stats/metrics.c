@@ -2,7 +2,9 @@
 #include "client/stats/metrics.h"
 
 #include "base/version.h"
+#include "client/node_commands.h"
 #include "client/stats/metrics_internal.h"
+#include "client/stats/node_health.h"
 
 void metrics_write_process(struct metrics *metrics)
 {
@@ -56,5 +58,9 @@ void metrics_write(struct executor *executor, struct buf *out)
     metrics_write_keys(&metrics);
     metrics_write_search(&metrics);
     metrics_write_shards(&metrics);
+    struct buf facts = {0};
+    node_health_write_metrics(replica, info_write_health_facts(executor, &metrics.facts, &facts),
+                              &metrics.text);
+    buf_deinit(&facts);
     metric_text_deinit(&metrics.text);
 }

@@ -10,6 +10,8 @@
 
 enum {
     LEASE_MS = 3000,
+    RUNNING_MS = 20 * 1000, /* an archiver whose store fails reports every 15 s */
+    FIND_LEADER_MS = 10 * 1000,
     LOG_PROGRESS_EVERY_MS = 2000,
     LOG_IDLE_EVERY_MS = 3600 * 1000,
     ACTIVE_MS = 24 * LOG_IDLE_EVERY_MS,
@@ -294,6 +296,8 @@ enum archive_verdict shard_archives_report(struct replica *replica,
     }
     if (lease->archiver != 0 && lease->archiver != report->archiver &&
         lease->until_ms > replica->now_ms) {
+        lease->standby = report->archiver;
+        lease->standby_ms = replica->now_ms;
         return ARCHIVE_STANDBY;
     }
     const struct archive_record *record = find_record(&replica->shards->archives, report->archive);
@@ -303,6 +307,7 @@ enum archive_verdict shard_archives_report(struct replica *replica,
         (int64_t)point_ms_of(replica, report), wall_clocks_now(replica));
     lease->behind_since_ms =
         (int64_t)min_u64((uint64_t)lease->behind_since_ms, (uint64_t)wall_clocks_now(replica));
+    lease->standby = lease->standby == report->archiver ? 0 : lease->standby;
     lease->archiver = report->archiver;
     lease->until_ms = replica->now_ms + LEASE_MS;
     bool is_due =
@@ -311,4 +316,37 @@ enum archive_verdict shard_archives_report(struct replica *replica,
         lease->logged_ms = replica->now_ms;
     }
     return ARCHIVE_ACCEPTED;
+}
+
+/* ---- Running archivers ---- */
+
+void shard_archives_turn(struct replica *replica)
+{
+    struct shard_archives *archives = &replica->shards->archives;
+    const uint64_t now_ms = replica->now_ms;
+    replica->self_info.archivers = 0;
+    if (replica->status.role != RAFT_LEADER) {
+        archives->led_since_ms = 0;
+    } else if (archives->led_since_ms == 0) {
+        archives->led_since_ms = now_ms;
+    } else if (now_ms >= archives->led_since_ms + FIND_LEADER_MS) {
+        uint32_t count = 0;
+        for (uint32_t i = 0; i < SHARD_ARCHIVES_MAX; i++) {
+            const struct archive_lease *lease = &archives->leases[i];
+            count += lease->archive != 0 && now_ms < lease->until_ms - LEASE_MS + RUNNING_MS;
+            count += lease->standby != 0 && now_ms < lease->standby_ms + RUNNING_MS;
+        }
+        replica->self_info.archivers = count + 1;
+    }
+}
+
+int64_t shard_archives_count_archivers(const struct replica *replica)
+{
+    const struct shard_state *state = shards_state(replica);
+    if (state->standing == SHARD_MEMBER && state->number != SHARD_FIRST) {
+        const struct shard_status *first = shards_status(replica, SHARD_FIRST);
+        return first == NULL ? -1 : (int64_t)first->archivers - 1;
+    }
+    const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
+    return leader == NULL ? -1 : (int64_t)leader->archivers - 1;
 }

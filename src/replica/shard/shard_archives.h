@@ -45,6 +45,8 @@ struct archive_lease {
     uint64_t until_ms;
     uint64_t logged_ms;      /* of the last report that went into the log */
     int64_t behind_since_ms; /* as in the record, but after the last report, logged or not */
+    uint64_t standby;        /* the last archiver that was refused */
+    uint64_t standby_ms;
 };
 
 struct shard_archives {
@@ -55,6 +57,7 @@ struct shard_archives {
     uint64_t noticed_ms[SHARD_ARCHIVES_MAX];      /* when behind_since_ms changed */
     uint64_t active_until_ms[SHARD_ARCHIVES_MAX]; /* whatever the wall clock shows */
     struct archive_lease leases[SHARD_ARCHIVES_MAX];
+    uint64_t led_since_ms; /* 0: this node does not lead */
 };
 
 enum archive_verdict {
@@ -84,6 +87,12 @@ uint64_t shard_archives_needed_after(const struct replica *replica);
  * that are not logged, so the result may be up to two seconds higher on other nodes. Only
  * the leader counts the changes that no mark follows yet. */
 int64_t shard_archives_lag_ms(const struct replica *replica);
+
+/* Counts a leader's archivers for its periodic reports to the other nodes. */
+void shard_archives_turn(struct replica *replica);
+/* The archivers that have recently reported to the leader of shard 0, with at most one standby for
+ * each archive. -1: that leader is unknown, new or of an older version. */
+int64_t shard_archives_count_archivers(const struct replica *replica);
 
 /* ---- For the other files of this directory ---- */
 

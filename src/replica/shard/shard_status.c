@@ -167,6 +167,7 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         .words_fingerprint = replica->self_info.words_fingerprint,
         .commit_ms = (uint32_t)replica->commit_time->ms,
         .is_busy = backlog_is_moving(replica) || is_draining_slowly(replica),
+        .archivers = replica->self_info.archivers,
         .has_access = true,
         .access = replica->access->members.rules,
         .is_access_complete = replica->access->members.is_complete};

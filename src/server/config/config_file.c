@@ -157,6 +157,18 @@ static bool is_unquoted_user(struct slice line)
     return !has_quotes && slice_is_word(slice_take_word(&line), "user");
 }
 
+/* "#if-supported NAME VALUE" sets an option that this version has, and is otherwise a comment. One
+ * file thus serves before and after an upgrade. */
+static struct slice uncomment_supported(struct slice line)
+{
+    struct slice option = line;
+    if (!slice_is_word(slice_take_word(&option), "#if-supported")) {
+        return line;
+    }
+    struct slice words = option;
+    return config_table_find(slice_take_word(&words)) == NULL ? line : option;
+}
+
 static void read_line(const struct file *file, struct slice line)
 {
     while (line.size > 0 && strchr(" \t", line.bytes[line.size - 1]) != NULL) {
@@ -165,6 +177,7 @@ static void read_line(const struct file *file, struct slice line)
     while (line.size > 0 && strchr(" \t", line.bytes[0]) != NULL) {
         line = slice_of(line.bytes + 1, line.size - 1);
     }
+    line = uncomment_supported(line);
     if (line.size == 0 || line.bytes[0] == '#') {
         return;
     }

@@ -169,6 +169,7 @@ bool config_take_address(struct slice *list, struct slice *out);
  * empty. */
 bool config_check_name(struct slice value, struct buf *reason);
 bool config_check_zone(struct slice value, struct buf *reason);
+bool config_check_ids(struct slice value, struct buf *reason);
 bool config_check_announced(struct slice value, struct buf *reason);
 /* The same, or "". */
 bool config_check_announced_host(struct slice value, struct buf *reason);

@@ -153,6 +153,7 @@ void shard_status_encode(const struct shard_status *status, struct buf *out)
         bytes_put_varint(out, status->words_fingerprint);
         bytes_put_varint(out, status->commit_ms);
         bytes_put_varint(out, status->is_busy);
+        bytes_put_varint(out, status->archivers);
     }
 }
 
@@ -202,6 +203,7 @@ bool shard_status_decode(struct slice bytes, struct shard_status *out)
         out->words_fingerprint = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
         out->commit_ms = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
         out->is_busy = bytes_left(&reader) > 0 && bytes_get_varint(&reader) != 0;
+        out->archivers = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
     }
     if (reader.bad) {
         shard_roster_deinit(&out->roster);

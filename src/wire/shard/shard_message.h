@@ -150,6 +150,7 @@ struct shard_status {
     uint32_t words_fingerprint; /* of its leader; 0 up to version 0.5.0 */
     uint32_t commit_ms;         /* replica/write/commit_time.h; version 0.5.0 does not send it */
     bool is_busy; /* Its writes or frozen keys have a backlog. Version 0.5.0 does not send it. */
+    uint32_t archivers; /* as in struct peer_node_info */
 };
 
 void shard_status_encode(const struct shard_status *status, struct buf *out);

@@ -166,3 +166,33 @@ UNIT_TEST(ctl_verdict, names_election_timeouts_that_are_shorter_than_the_round_t
     EXPECT_TEXT(text(0), "no leader...");
     ctl_findings_clear(&findings);
 }
+
+UNIT_TEST(ctl_verdict, finds_certificates_that_end_and_disks_that_fill)
+{
+    CU_ASSERT_EQUAL(JUDGE(1, LEADS "tls_certificate_days_left:29\r\n"), CTL_WARNING);
+    EXPECT_TEXT(text(1), "the certificate of a expires in 29 days");
+    CU_ASSERT_EQUAL(JUDGE(1, LEADS "tls_certificate_days_left:-2\r\n"), CTL_PROBLEM);
+    EXPECT_TEXT(text(1), "the certificate of a expired 2 days ago");
+    CU_ASSERT_EQUAL(JUDGE(1, LEADS "tls_certificate_valid_in_seconds:7\r\n"), CTL_PROBLEM);
+    EXPECT_TEXT(text(1), "the certificate of a is not valid for another 7 s");
+    CU_ASSERT_EQUAL(JUDGE(1, LEADS "disk_free_bytes:1000000\r\ncold_bytes:2000000\r\n"),
+                    CTL_WARNING);
+    EXPECT_TEXT(text(1), "the disk of a has 976.6 KiB left...");
+    ctl_findings_clear(&findings);
+}
+
+#define EMPTY "raft_last_index:0\r\n"
+#define FILLED "raft_last_index:7\r\n"
+
+UNIT_TEST(ctl_verdict, names_a_node_to_recover_only_if_no_majority_can_have_data)
+{
+    (void)JUDGE(3, EMPTY, FILLED, EMPTY);
+    EXPECT_TEXT(findings.items[0].remedy, "...the data directory of b, and...");
+    (void)JUDGE(5, EMPTY, FILLED, EMPTY, NULL, EMPTY);
+    EXPECT_TEXT(findings.items[0].remedy, "...of b, d (only the one...");
+    (void)JUDGE(3, EMPTY, FILLED, NULL);
+    EXPECT_TEXT(findings.items[0].remedy, "start the nodes that are down...");
+    (void)JUDGE(3, EMPTY, EMPTY, NULL);
+    EXPECT_TEXT(findings.items[0].remedy, "start the nodes that are down...");
+    ctl_findings_clear(&findings);
+}

@@ -76,7 +76,6 @@ UNIT_TEST(doctor_cluster, finds_slow_and_full_disks)
                           "used_memory_dataset:2000000\r\n"),
                     CTL_WARNING);
     CU_ASSERT_STRING_EQUAL(text(2), "the disk of c takes 90 ms to flush the log");
-    CU_ASSERT_PTR_NOT_NULL(strstr(text(3), "the disk of c has 976.6 KiB left"));
     ctl_findings_clear(&findings);
 }
 
@@ -91,21 +90,6 @@ UNIT_TEST(doctor_cluster, names_the_largest_part_of_a_write)
         text(3), "a write takes 3.5 ms on average; the largest part is the log write, with 2.0 ms");
     CU_ASSERT_STRING_EQUAL(
         text(4), "a recent write on c took 320 ms; the largest part was replication, with 300 ms");
-    ctl_findings_clear(&findings);
-}
-
-UNIT_TEST(doctor_cluster, finds_certificates_that_end)
-{
-    CU_ASSERT_EQUAL(judge(HEALTHY "tls_certificate_days_left:90\r\n",
-                          HEALTHY "tls_certificate_days_left:29\r\n"),
-                    CTL_WARNING);
-    CU_ASSERT_STRING_EQUAL(text(4), "the certificate of c expires in 29 days");
-    CU_ASSERT_EQUAL(judge(HEALTHY, HEALTHY "tls_certificate_days_left:-2\r\n"), CTL_PROBLEM);
-    CU_ASSERT_STRING_EQUAL(text(4), "the certificate of c expired 2 days ago");
-    CU_ASSERT_EQUAL(judge(HEALTHY, HEALTHY "tls_certificate_days_left:90\r\n"
-                                           "tls_certificate_valid_in_seconds:7\r\n"),
-                    CTL_PROBLEM);
-    CU_ASSERT_STRING_EQUAL(text(4), "the certificate of c is not valid for another 7 s");
     ctl_findings_clear(&findings);
 }
 

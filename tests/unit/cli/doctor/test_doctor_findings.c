@@ -29,7 +29,7 @@ static const char *take_findings(void)
 {
     struct buf text = {0};
     for (int i = 0; i < findings.count; i++) {
-        buf_append_format(&text, "%s: ", ctl_grade_names[findings.items[i].grade]);
+        buf_append_format(&text, "%s: ", health_severity_names[findings.items[i].grade]);
         ctl_finding_write(&findings.items[i], &text);
         buf_append_byte(&text, '\n');
     }
@@ -140,11 +140,11 @@ UNIT_TEST(doctor_findings, a_maxmemory_of_zero_is_no_limit)
 UNIT_TEST(doctor_findings, the_state_of_a_learner_does_not_replace_that_of_the_voters)
 {
     RECORD(LEADS "raft_has_state:no\n", FOLLOWS "raft_has_state:yes\n", NULL);
-    CU_ASSERT_FALSE(ctl_quarantine_is_state_lost(&survey));
+    ctl_verdict(&survey, &findings);
+    EXPECT_NO_TEXT(take_findings(), "...usable data...");
     CU_ASSERT_FALSE(ctl_quarantine_lacks_state(&survey.nodes[2]));
     (void)snprintf(survey.nodes[1].member.role, sizeof(survey.nodes[1].member.role), "learner");
-    CU_ASSERT(ctl_quarantine_is_state_lost(&survey));
-    ctl_survey_release(&survey);
+    EXPECT_TEXT(judged(), "...no responding voter has usable data...");
 }
 
 UNIT_TEST(doctor_findings, only_the_counted_nodes_of_a_survey_are_judged)
@@ -164,7 +164,7 @@ UNIT_TEST(doctor_findings, only_the_counted_nodes_of_a_survey_are_judged)
     survey.nodes_count = 1;
     ctl_survey_judge(&survey);
     CU_ASSERT_EQUAL(ctl_survey_level(&survey, &waits_for), CTL_UNKNOWN);
-    ctl_quarantine_write(&survey, &text);
+    ctl_verdict_write(&survey, HEALTH_STATE, &text);
     EXPECT_NO_TEXT(unit_text_take(&text), "...quarantined...");
     doctor_ask_addresses(&survey, &findings);
     EXPECT_TEXT(take_findings(), "ok: ...");

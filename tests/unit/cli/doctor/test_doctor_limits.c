@@ -15,7 +15,7 @@ static const char *take_findings(void)
 {
     struct buf text = {0};
     for (int i = 0; i < findings.count; i++) {
-        buf_append_format(&text, "%s: %s\n", ctl_grade_names[findings.items[i].grade],
+        buf_append_format(&text, "%s: %s\n", health_severity_names[findings.items[i].grade],
                           findings.items[i].text);
     }
     ctl_findings_clear(&findings);
