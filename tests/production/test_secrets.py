@@ -66,6 +66,8 @@ def test_an_application_writes_while_the_secrets_change(build, package, shards):
 def test_a_restore_onto_mounted_disks_keeps_the_present_passwords(build, package, shards):
     with deploy(build, package, shards) as operator:
         operator.write_data()
+        if shards > 1:  # The first machine must not wait for this shard, which the second restores.
+            operator.apply(f"quorumctl init add-shard {' '.join(HOSTS[1:])}")
         old = {user: password(operator, user) for user in ("default", "app", "archiver")}
         operator.apply("quorumctl init change-password admin")
         operator.await_archived()

@@ -169,13 +169,17 @@ stop_single_node() {
 
 # ---- The installation ----
 
+cluster_secret() { # folder
+    grep -hs '^cluster-secret ' "$1"/*.conf | sort -u
+}
+
 # Version 0.5.0 installed no ID, and any one of its secrets may have changed since.
 is_same_deployment() {
     if [ -e $target/id ]; then
         cmp -s "$source/id" $target/id
     else
         cmp -s "$source/ca.crt" $target/ca.crt || cmp -s "$source/node.key" $target/node.key ||
-            grep -hs '^cluster-secret ' "$source"/*.conf | grep -qsxFf - $target/*.conf
+            [ "$(cluster_secret "$source")" = "$(cluster_secret $target)" ]
     fi
 }
 
@@ -295,7 +299,7 @@ find_data() { # data directory, action of find...
 
 move_aside() { # data directory, tests of find...
     [ -n "$(find_data "$@")" ] || return 0
-    kept=$(mktemp -d "$1/replaced-$(date +%s).XXX")
+    kept=$(mktemp -d "$1/replaced-$(date +%s).XXXXXX")
     find_data "$@" -exec mv -t "$kept" {} +
     echo "The old data is in $kept. Delete it when you no longer need it."
 }
@@ -351,7 +355,10 @@ restore_passwords() {
     case " $RESTORED_SHARDS " in *' 0 '*) ;; *) return 0 ;; esac
     for try in $(seq 7200); do
         systemctl --quiet is-active quorum@0 || break
-        ! env -i "$quorumctl" ping --ready --profile $target/profile >/dev/null 2>&1 || break
+        # The shard joins its cluster only when later machines have restored theirs.
+        case $(env -i "$quorumctl" ping --ready --profile $target/profile 2>&1) in
+        PONG* | *'has not joined'* | *WRONGPASS* | *NOPERM* | *certificate*) break ;;
+        esac
         sleep 0.2
     done
     output=$(env -i "$quorumctl" rotate passwords $target/passwords --profile $target/profile) ||
@@ -381,7 +388,7 @@ start_services() {
 
 action=${1:-}
 case $#$action in
-0 | 1--set-aside | $#--restore) ;;
+0 | 1--set-aside | "$#--restore") ;;
 *) fail 'the options are --set-aside, or --restore followed by options of quorumctl restore' ;;
 esac
 check_machine
