@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/logger.h"
 #include "base/mem.h"
 #include "cli/ctl_interrupt.h"
 #include "cli/store/object_store.h"
@@ -179,8 +180,15 @@ static bool report(enum store_outcome outcome)
     return outcome == STORE_OK;
 }
 
+static void print_warning(enum logger_level level, const char *line, void *context)
+{
+    (void)level;
+    (void)fprintf(context, "%s\n", line);
+}
+
 int main(int argc, char **argv)
 {
+    logger_set_sink(print_warning, stderr);
     ASSERT(argc >= 2);
     (void)signal(SIGUSR1, on_signal);
     struct object_store_options options = {argv[1], argv[2], is_stopping, .fails_fast = true};

@@ -111,6 +111,13 @@ def test_the_order_of_the_sources(open_store: Opener, roles: Roles):
     assert first_path(variables | {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}, profile) is None
 
 
+def test_a_role_beside_keys_gets_one_warning(open_store: Opener, roles: Roles, capfd: pytest.CaptureFixture[str]):
+    beside = ROLE + f"source_profile = default\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}"
+    for profile, is_ignored in (beside, True), (SOURCES["role from keys"][1], False):
+        assert open_store(**configure(roles, {}, profile)).call("crowd", "") == "OK"
+        assert capfd.readouterr().err.count("is ignored") == is_ignored == (roles.requests == [])
+
+
 def test_threads_share_credentials(open_store: Opener, s3: S3, roles: Roles):
     store = open_store(**configure(roles, *SOURCES["web identity"]))
     assert store.call("crowd", "") == "OK" and store.lines == [] and len(roles.requests) == 1

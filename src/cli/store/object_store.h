@@ -12,8 +12,8 @@
  * seconds if the server has never answered like S3, or with fails_fast, unless S3 returns an error
  * in the middle of a multipart upload.
  *
- * No error contains a secret. The store prints nothing, but a profile's credential_process shares
- * the standard error of this process.
+ * No error contains a secret. The store logs only ignored AWS settings, once. A profile's
+ * credential_process shares the standard error of this process.
  */
 #ifndef QUORUM_CLI_STORE_OBJECT_STORE_H
 #define QUORUM_CLI_STORE_OBJECT_STORE_H

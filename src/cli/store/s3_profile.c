@@ -18,6 +18,8 @@ static const struct {
     [S3_ADDRESSING] = {"AWS_S3_ADDRESSING_STYLE", NULL, "s3", "addressing_style"},
     [S3_ENCRYPTION] = {"AWS_SERVER_SIDE_ENCRYPTION", NULL, NULL, NULL},
     [S3_KMS_KEY] = {"AWS_SSE_KMS_KEY_ID", NULL, NULL, NULL},
+    [S3_FIPS] = {"AWS_USE_FIPS_ENDPOINT", NULL, NULL, "use_fips_endpoint"},
+    [S3_DUAL_STACK] = {"AWS_USE_DUALSTACK_ENDPOINT", NULL, "s3", "use_dualstack_endpoint"},
 };
 
 static void read_setting(const struct s3_config *config, enum s3_setting setting, char **value)

@@ -14,6 +14,8 @@ enum s3_setting {
     S3_ADDRESSING,
     S3_ENCRYPTION, /* the value of x-amz-server-side-encryption */
     S3_KMS_KEY,
+    S3_FIPS,
+    S3_DUAL_STACK,
     S3_SETTING_COUNT,
 };
 

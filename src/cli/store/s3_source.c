@@ -274,6 +274,8 @@ static enum store_outcome choose_in_profile(const struct choice *choice, struct 
     for (size_t i = 0; i < S3_CONFIG_FILES && outcome == STORE_MISSING; i++) {
         outcome = choose_keys(choice, &choice->config->files[i]);
     }
+    choice->source->ignores_role = outcome == STORE_OK && choice->source->count == 1 &&
+                                   (get(choice, "role_arn").size > 0 || is_set(WEB_TOKEN_FILE));
     outcome = outcome == STORE_MISSING ? choose_role(choice, next) : outcome;
     outcome = outcome == STORE_MISSING ? choose_web_identity(choice) : outcome;
     outcome = outcome == STORE_MISSING ? choose_process(choice) : outcome;

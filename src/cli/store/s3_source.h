@@ -39,6 +39,7 @@ struct s3_source {
     struct s3_step steps[S3_STEPS_MAX];
     uint32_t count;
     struct s3_keys keys; /* of S3_FROM_KEYS */
+    bool ignores_role;   /* botocore would prefer a role to these keys */
 };
 
 /* Whether variables name a source, so that the shared files are not needed. */

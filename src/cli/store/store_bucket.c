@@ -1,11 +1,14 @@
 /* store_bucket.c -- see store_bucket.h. */
 #include "cli/store/store_bucket.h"
 
+#include <stdatomic.h>
+
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/store/s3_list.h"
 #include "cli/store/s3_upload.h"
+#include "cli/store/s3_warnings.h"
 #include "cli/store/store_text.h"
 
 enum { DELETE_KEYS_MAX = 1000 };
@@ -144,8 +147,13 @@ enum store_outcome store_bucket_open(struct store_status *status, const char *ur
     client->curl = curl_easy_init(); /* initializes libcurl, which is thread-safe since 7.84 */
     ASSERT(client->curl != NULL);
     if (s3_address_parse(status, url, &client->address) != STORE_OK ||
-        s3_profile_read(status, &client->profile) != STORE_OK) {
+        s3_profile_read(status, &client->profile) != STORE_OK ||
+        s3_address_locate(status, &client->profile, &client->address) != STORE_OK) {
         return STORE_REFUSED;
     }
-    return s3_address_locate(status, &client->profile, &client->address);
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+    if (!atomic_flag_test_and_set(&has_warned)) {
+        s3_warnings_log(&client->profile, &client->address);
+    }
+    return STORE_OK;
 }

@@ -4,8 +4,10 @@
 
 #include "cli/store/s3_retry.h"
 #include "cli/store/s3_upload.h"
+#include "cli/store/s3_warnings.h"
 #include "cli/store/store_key.h"
 #include "lib/unit.h"
+#include "lib/unit_log.h"
 
 enum { PIPE_PATH_BYTES = 32 };
 
@@ -156,7 +158,7 @@ static int make_pipe(const char *text, char path[PIPE_PATH_BYTES])
     return ends[0];
 }
 
-static void check_endpoint(const char *config, const char *expected)
+static struct s3_profile profile_of(const char *config)
 {
     char path[PIPE_PATH_BYTES];
     char config_variable[2 * PIPE_PATH_BYTES];
@@ -171,10 +173,39 @@ static void check_endpoint(const char *config, const char *expected)
     environ = variables;
     CU_ASSERT_EQUAL(s3_profile_read(&status, &profile), STORE_OK);
     environ = original;
+    (void)close(descriptor);
+    return profile;
+}
+
+static void check_endpoint(const char *config, const char *expected)
+{
+    struct s3_profile profile = profile_of(config);
     const char *endpoint = profile.values[S3_ENDPOINT];
     CU_ASSERT_STRING_EQUAL(endpoint == NULL ? "" : endpoint, expected);
     s3_profile_deinit(&profile);
-    (void)close(descriptor);
+}
+
+static bool warns(const char *config, enum s3_step_kind source, const char *text)
+{
+    struct s3_profile profile = profile_of(config);
+    profile.source.steps[0].kind = source;
+    CU_ASSERT_EQUAL(s3_address_locate(&status, &profile, &address), STORE_OK);
+    unit_log_keep(LOGGER_WARNING);
+    s3_warnings_log(&profile, &address);
+    s3_profile_deinit(&profile);
+    return unit_log_count_kept(text) > 0;
+}
+
+UNIT_TEST(s3, fips_and_dual_stack_get_a_warning_that_names_their_endpoint)
+{
+    CU_ASSERT(warns("[default]\nuse_fips_endpoint=True", S3_FROM_KEYS,
+                    "//s3-fips.us-east-1.amazonaws.com "));
+    CU_ASSERT(warns("[default]\nregion=cn-north-1\ns3=\n use_dualstack_endpoint=true", S3_FROM_KEYS,
+                    "//s3.dualstack.cn-north-1.amazonaws.com.cn "));
+    CU_ASSERT(warns("[default]\nuse_fips_endpoint=true", S3_FROM_ROLE, "AWS_ENDPOINT_URL_STS"));
+    CU_ASSERT_FALSE(warns("[default]\nuse_fips_endpoint=false", S3_FROM_ROLE, "warning"));
+    CU_ASSERT_FALSE(
+        warns("[default]\nuse_fips_endpoint=true\nendpoint_url=http://a", S3_FROM_KEYS, "warning"));
 }
 
 UNIT_TEST(s3, the_config_file_names_an_endpoint_in_three_ways)
