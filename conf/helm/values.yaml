@@ -120,7 +120,8 @@ restore:
   claimName: ""
   path: archive
   encryptionSecret: ""
-  # The time to restore, such as 2026-12-21T17:00:00Z. With "", the newest point.
+  # The time to restore, such as 2026-12-21T17:00:00Z, or a SHARD:INDEX that quorumctl log prints.
+  # With "", the newest point.
   until: ""
   # The ID of the cluster to restore, if the archive has several.
   cluster: ""

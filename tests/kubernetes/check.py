@@ -293,6 +293,14 @@ class ReusedValues(unittest.TestCase):
         for key, part in properties.items():
             self.check_schema(part, (values or {}).get(key), definitions)
 
+    def test_restore_takes_the_points_that_quorumctl_prints(self) -> None:
+        schema = json.loads((self.CHART / "values.schema.json").read_text())
+        pattern = schema["properties"]["restore"]["properties"]["until"]["pattern"]
+        for until in ("2:4711", "0a" * 16 + ":4711", "4711", "@1797872400.250", "2026-12-21T17:00:00.250Z"):
+            self.assertRegex(until, pattern)
+        for until in ("2:", "17:00:00", "yesterday"):
+            self.assertNotRegex(until, pattern)
+
     def test_the_schema_requires_only_what_every_release_has(self) -> None:
         schema = json.loads((self.CHART / "values.schema.json").read_text())
         for values in self.released_values():
