@@ -4,7 +4,7 @@
 #     make install PREFIX=/usr DESTDIR=/tmp/x   for a package
 #
 # You can set each of the usual variables: prefix (or PREFIX), DESTDIR, bindir, mandir, docdir,
-# sysconfdir, localstatedir, completionsdir, unitdir.
+# sysconfdir, localstatedir, completionsdir, unitdir, generatordir.
 
 .PHONY: install uninstall manual deb
 
@@ -16,6 +16,7 @@ mandir         ?= $(datadir)/man
 docdir         ?= $(datadir)/doc/quorum
 completionsdir ?= $(datadir)/bash-completion/completions
 unitdir        ?= $(prefix)/lib/systemd/system
+generatordir   ?= $(unitdir)-generators
 # A system's own prefixes have these at the root.
 sysconfdir     ?= $(if $(filter /usr,$(prefix)),,$(prefix))/etc
 localstatedir  ?= $(if $(filter /usr /usr/local,$(prefix)),,$(prefix))/var
@@ -52,6 +53,7 @@ TEXTS = \
     conf/service/quorum.service=$(unitdir)/quorum.service \
     conf/service/quorum.service=$(unitdir)/quorum@.service \
     conf/service/quorum-archive.service=$(unitdir)/quorum-archive.service \
+    conf/service/quorum-generator=$(generatordir)/quorum-generator \
     conf/quorum.conf=$(docdir)/examples/quorum.conf \
     conf/prometheus/prometheus.yml=$(docdir)/examples/prometheus.yml \
     conf/prometheus/alerts.yml=$(docdir)/examples/alerts.yml \
@@ -79,6 +81,7 @@ install: all manual                      ## PREFIX=/usr/local DESTDIR=: programs
 	@echo "  install $(PROGRAMS:bin/%=$(DESTDIR)$(bindir)/%)"
 	@$(INSTALL_PROGRAM) $(PROGRAMS) $(DESTDIR)$(bindir)
 	$(foreach text,$(TEXTS),$(call install_text,$(text)))
+	@chmod 755 $(DESTDIR)$(generatordir)/quorum-generator
 	@echo "  install $(DESTDIR)$(docdir)/README.md $(DESTDIR)$(docdir)/docs"
 	@$(INSTALL) -d $(addprefix $(DESTDIR)$(docdir)/,$(sort $(dir $(PAGES))))
 	@for page in $(PAGES); do $(INSTALL_DATA) $$page $(DESTDIR)$(docdir)/$$page || exit; done

@@ -35,7 +35,7 @@ sed -e "s/@packages@/pkg-config, $packages/" -e "s/@maker@/$maker/" conf/debian/
     echo
     cat src/search/words/unicode_tables.license
 } >"$copy/debian/copyright"
-for file in rules postinst prerm postrm lintian-overrides; do
+for file in rules preinst postinst prerm postrm lintian-overrides; do
     cp "conf/debian/$file" "$copy/debian/$file"
 done
 sed 's|@localstatedir@|/var|' conf/service/quorum.logrotate >"$copy/debian/logrotate"

@@ -35,7 +35,7 @@ sleep() {
     done
 }
 END
-    sed -e "s|/run/|$root/run/|g" -e 's/deb-systemd-invoke restart/restart/' \
+    sed -e "s|/run/|$root/run/|g; s|/etc/|$root/etc/|g" -e 's/deb-systemd-invoke restart/restart/' \
         -e 's/deb-systemd-invoke try-restart/try_restart/' \
         -e 's/^WAIT_SECONDS=.*/WAIT_SECONDS=3/' \
         -e 's/^#DEBHELPER#$/restart quorum.service || true/' conf/debian/postinst

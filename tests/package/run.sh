@@ -166,7 +166,7 @@ check 'no node and no archiver is left' prints '' inside pgrep quorum
 check 'the data stay' inside test -f /var/lib/quorum/raft.db
 check 'the configuration, too' inside test -f /etc/quorum/quorum.conf
 check 'apt install' apt install /root/next.deb
-inside systemctl start quorum@b quorum@c
+inside systemctl stop quorum-archive
 check 'it has its data' wait_until 60 prints world inside redis-cli GET hello
 
 echo '== one shard per core'

@@ -2,11 +2,15 @@
 
 import os
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
 IMAGE = "quorum-test-machine"
 OPERATOR = "10.0.0.100"
+FOR_SYSTEMD = ["--cgroupns=private", "--cap-add=SYS_ADMIN", "--security-opt=seccomp=unconfined",
+               "--tmpfs=/run", "--tmpfs=/run/lock", "-e", "container=docker"]
 # The machines have no package mirror, so the image has what the page installs, and the package's libraries.
 RECIPE = """
 FROM {base}
@@ -37,6 +41,17 @@ def build_image(package: Path) -> None:
     docker("build", "-q", "-t", IMAGE, "-", text=RECIPE.format(base=base, libraries=libraries))
 
 
+@contextmanager
+def lone_machine() -> Iterator[str]:
+    """Yields the container of a machine that has only its own loopback interface, which it may configure."""
+    name = docker("run", "--pull=never", "-d", "--network=none", "--cap-add=NET_ADMIN", *FOR_SYSTEMD, IMAGE).strip()
+    try:
+        docker("exec", name, "timeout", "300", "sh", "-c", "until systemctl -q is-active multi-user.target; do sleep 0.1; done")
+        yield name
+    finally:
+        docker("rm", "-f", name)
+
+
 class Machines:
     def __init__(self) -> None:
         self.network = f"quorum-production-{os.getpid()}"
@@ -59,8 +74,7 @@ class Machines:
     def create(self, host: str) -> None:
         self.running.add(host)
         docker("run", "--pull=never", "-d", "--name", self.name(host), "--network", self.network, "--ip", host,
-               "--dns=127.0.0.1", "--cgroupns=private", "--cap-add=SYS_ADMIN", "--security-opt=seccomp=unconfined",
-               "--tmpfs=/run", "--tmpfs=/run/lock", "-e", "container=docker", IMAGE)
+               "--dns=127.0.0.1", *FOR_SYSTEMD, IMAGE)
         self.run(host, "until systemctl -q is-active ssh systemd-user-sessions && [ ! -e /run/nologin ]; do sleep 0.1; done 2>/dev/null")
 
     def destroy(self, host: str) -> None:

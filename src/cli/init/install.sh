@@ -220,7 +220,9 @@ check_nodes() {
 
 # A running node reloads its certificate, and must not see half of it.
 copy_files() {
-    install -d -m 750 -g quorum $target
+    # Clients of the Unix socket are in the group quorum, and must not read the passwords.
+    install -d -m 700 -o quorum -g quorum $target
+    find "$settings/" -maxdepth 0 -user quorum -group quorum -exec chmod go-rwx {} +
     for file in "$source"/*; do
         mode=640
         [ "$file" != "$source/install.sh" ] || mode=750

@@ -126,15 +126,17 @@ static enum result check_access(int descriptor, const char *directory, bool is_t
                    directory);
         is_open = false;
     }
+    /* On a read-only file system, the mode is only a consequence. */
+    if (faccessat(descriptor, ".", R_OK | W_OK | X_OK, AT_EACCESS) != 0 &&
+        (!is_open || errno == EROFS)) {
+        return failed("write to", directory);
+    }
     if (is_open) {
         logger_log(LOGGER_ERROR,
                    "data directory %s is open to other users (mode %04o); make sure that nobody "
                    "has modified its files, then run: chmod 700 %s",
                    directory, (unsigned)(status.st_mode & 07777), directory);
         return RESULT_IO;
-    }
-    if (faccessat(descriptor, ".", R_OK | W_OK | X_OK, AT_EACCESS) != 0) {
-        return failed("write to", directory);
     }
     return RESULT_OK;
 }
