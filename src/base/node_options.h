@@ -323,6 +323,10 @@ OPTION(server, tls_ca_cert_dir, STRING, "tls-ca-cert-dir", "", tls, "DIRECTORY",
 OPTION(server, tls_auth_clients, WORD, "tls-auth-clients", "yes", tls, "yes|no|optional",
        "whether TLS clients must present a certificate",
        .flags = CONFIG_MUTABLE, WORDS("no", "yes", "optional"))
+/* In the order of enum tls_name_field. */
+OPTION(server, tls_auth_clients_user, WORD, "tls-auth-clients-user", "off", tls, "off|CN|URI",
+       "field of a client's certificate that logs the client in as the ACL user of that name",
+       .flags = CONFIG_MUTABLE, WORDS("off", "CN", "URI"))
 OPTION(server, tls_protocols, STRING, "tls-protocols", "", tls, "VERSION...",
        "allowed TLS versions: TLSv1.2, TLSv1.3; \"\": both",
        .flags = CONFIG_MUTABLE | CONFIG_SEVERAL)

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/auth/certificate_login.h"
 #include "client/executor.h"
 #include "net/turn_share.h"
 #include "replica/replica.h"
@@ -27,7 +28,8 @@ struct loop {
     bool is_stopping;  /* an orderly stop has begun */
     struct turn_share share;
     struct turn_share shakes; /* the same of those who begin to speak TLS, which takes far longer */
-    uint64_t (*measure_free_bytes)(void); /* for loop_free_bytes; may be NULL */
+    uint64_t (*measure_free_bytes)(void);   /* for loop_free_bytes; may be NULL */
+    struct certificate_reader certificates; /* takes a struct connection; may be zeroed */
 };
 
 /* Makes base and transport of a loop that is all zero; false: the system has no base. */

@@ -8,7 +8,9 @@
 #include "base/hash.h"
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "server/server_certificates.h"
 #include "server/server_internal.h"
+#include "tls/tls_stream.h"
 
 enum {
     DAY_S = 24 * 60 * 60,
@@ -41,6 +43,11 @@ static struct tls_options options_of(const struct config *config)
 static bool read_clients(const struct config *next, struct server_tls *out, struct buf *reason)
 {
     struct tls_options options = options_of(next);
+    if (next->tls_auth_clients_user != TLS_NAME_NONE && options.demand == TLS_DEMAND_NONE) {
+        logger_log(LOGGER_WARNING,
+                   "tls-auth-clients-user has no effect, because clients are not asked for a "
+                   "certificate; set tls-auth-clients to yes or optional");
+    }
     out->clients = tls_context_create(&options, reason);
     return out->clients != NULL;
 }
@@ -141,6 +148,7 @@ void server_tls_free(struct server_tls *tls)
 
 void server_tls_begin_clients(struct server *server)
 {
+    server->loop.certificates = server_certificates_reader(server);
     resp_server_set_tls(server->resp, server->tls.clients);
     resp_server_set_tls(server->plain, server->tls.clients);
     resp_server_set_tls(server->sentinel, server->tls.clients);

@@ -307,21 +307,22 @@ bool tls_stream_is_plain(const struct tls_stream *stream)
 /* One with a NUL inside was made to be misread. */
 static void add_name(const ASN1_STRING *name, struct buf *out)
 {
-    const unsigned char *text = ASN1_STRING_get0_data(name);
-    size_t size = (size_t)ASN1_STRING_length(name);
-    if (size > 0 && memchr(text, '\0', size) == NULL) {
-        buf_append(out, text, size);
+    unsigned char *text = NULL;
+    const int size = ASN1_STRING_to_UTF8(&text, name);
+    if (size > 0 && memchr(text, '\0', (size_t)size) == NULL) {
+        buf_append(out, text, (size_t)size);
         buf_append_byte(out, '\0');
     }
+    OPENSSL_free(text);
 }
 
-static void add_alternative_names(const X509 *certificate, struct buf *out)
+static void add_alternative_names(const X509 *certificate, int type, struct buf *out)
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     for (int i = 0; names != NULL && i < sk_GENERAL_NAME_num(names); i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
-        if (name->type == GEN_DNS) {
-            add_name(name->d.dNSName, out);
+        if (name->type == type) {
+            add_name(name->d.ia5, out);
         }
     }
     GENERAL_NAMES_free(names);
@@ -342,7 +343,44 @@ void tls_stream_list_names(const struct tls_stream *stream, struct buf *out)
     for (int i = -1; (i = X509_NAME_get_index_by_NID(subject, NID_commonName, i)) >= 0;) {
         add_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, i)), out);
     }
-    add_alternative_names(certificate, out);
+    add_alternative_names(certificate, GEN_DNS, out);
+}
+
+static void add_field(const X509 *certificate, enum tls_name_field field, struct buf *out)
+{
+    if (certificate != NULL && field == TLS_NAME_URI) {
+        add_alternative_names(certificate, GEN_URI, out);
+    } else if (certificate != NULL && field == TLS_NAME_COMMON) {
+        const X509_NAME *subject = X509_get_subject_name(certificate);
+        const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+        if (at >= 0) {
+            add_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)), out);
+        }
+    }
+}
+
+void tls_stream_list_field(const struct tls_stream *stream, enum tls_name_field field,
+                           struct buf *out)
+{
+    add_field(SSL_get0_peer_certificate(stream->ssl), field, out);
+}
+
+bool tls_stream_shares_name(const struct tls_stream *stream, enum tls_name_field field,
+                            const struct tls_context *context)
+{
+    struct buf names = {0};
+    add_field(SSL_CTX_get0_certificate(context->ssl), field, &names);
+    const size_t own_size = buf_size(&names);
+    tls_stream_list_field(stream, field, &names);
+    const char *text = (const char *)buf_slice(&names).bytes;
+    bool is_shared = false;
+    for (size_t own = 0; own < own_size; own += strlen(text + own) + 1) {
+        for (size_t at = own_size; at < buf_size(&names); at += strlen(text + at) + 1) {
+            is_shared |= strcmp(text + own, text + at) == 0;
+        }
+    }
+    buf_deinit(&names);
+    return is_shared;
 }
 
 bool tls_stream_is_of_host(const struct tls_stream *stream, const char *host)

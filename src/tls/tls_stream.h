@@ -79,6 +79,16 @@ bool tls_stream_has_certificate(const struct tls_stream *stream);
 /* Appends each name that the other side's certificate has, with a NUL behind it. */
 void tls_stream_list_names(const struct tls_stream *stream, struct buf *out);
 
+enum tls_name_field { TLS_NAME_NONE, TLS_NAME_COMMON, TLS_NAME_URI };
+
+/* Appends that certificate's first common name in UTF-8, or all its URIs, each with a NUL. */
+void tls_stream_list_field(const struct tls_stream *stream, enum tls_name_field field,
+                           struct buf *out);
+
+/* Whether that certificate and the context's own have a name in common in the field. */
+bool tls_stream_shares_name(const struct tls_stream *stream, enum tls_name_field field,
+                            const struct tls_context *context);
+
 /* Whether that certificate is one of a host, which is a name or an IP address. */
 bool tls_stream_is_of_host(const struct tls_stream *stream, const char *host);
 

@@ -62,6 +62,7 @@ static const struct setting settings[] = {
     {"enable-debug-command", {"yes", "local", "no"}, NULL},
     {"acl-pubsub-default", {"allchannels", "resetchannels"}, NULL},
     {"tls-auth-clients", {"no", "optional", "yes"}, has_tls},
+    {"tls-auth-clients-user", {"CN", "URI", "off"}, has_tls},
     {"redis", {"*", "0"}, serves_resp},
     {"http", {"*", "0"}, serves_http},
     {"cluster-secret", {"", "*"}, NULL},

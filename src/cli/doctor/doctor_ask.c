@@ -106,6 +106,20 @@ static bool read_clock(redisContext *context, struct doctor_clock *clock)
     return is_read;
 }
 
+/* Whether this program has logged in, with a password or with its certificate. */
+static bool is_logged_in(redisContext *context, const struct ctl_target *target)
+{
+    if (target->password != NULL || target->tls == NULL) {
+        return target->password != NULL;
+    }
+    char error[CTL_ERROR_BYTES];
+    redisReply *user =
+        ctl_call(context, ANSWER_SECONDS, 2, (const char *[]){"ACL", "WHOAMI"}, error);
+    const bool is_named = user != NULL && user->str != NULL && strcmp(user->str, "default") != 0;
+    freeReplyObject(user);
+    return is_named;
+}
+
 /* False: it does not tell, as one whose user may not ask. */
 static bool read_options(redisContext *context, const struct ctl_node *node,
                          struct ctl_findings *out)
@@ -122,7 +136,7 @@ static bool read_options(redisContext *context, const struct ctl_node *node,
                          error);
         return false;
     }
-    doctor_judge_options(node, reply, node->at.password != NULL, out);
+    doctor_judge_options(node, reply, is_logged_in(context, &node->at), out);
     freeReplyObject(reply);
     return true;
 }

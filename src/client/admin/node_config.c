@@ -133,6 +133,7 @@ enum execute_result node_config_resetstat(struct session *session, const struct 
     executor->stats->errors_count = 0;
     executor->stats->error_replies = 0;
     executor->stats->wrong_passwords = 0;
+    executor->stats->refused_certificates = 0;
     memset(executor->stats->denials, 0, sizeof(executor->stats->denials));
     executor->stats->commands_processed = 0;
     keyspace_reset_stats(replica_keyspace(executor->replica));

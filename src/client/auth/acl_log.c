@@ -153,6 +153,12 @@ void acl_log_password(struct session *session, struct slice user, struct slice c
     add(session, &(struct refusal){WRONG_PASSWORD, ACL_LOG_TOPLEVEL, command, user});
 }
 
+void acl_log_certificate(struct session *session, struct slice user)
+{
+    session->executor->stats->refused_certificates++;
+    add(session, &(struct refusal){"tls-cert", ACL_LOG_TOPLEVEL, SLICE_LITERAL(""), user});
+}
+
 /* ---- ACL LOG ---- */
 
 static void reply_entry(struct reply *reply, const struct acl_entry *entry, uint64_t now_ms)

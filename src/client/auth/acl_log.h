@@ -25,5 +25,7 @@ void acl_log_denial(struct session *session, const struct acl_denial *denial,
                     enum acl_log_context context);
 /* It gave a wrong password for a user, by AUTH or HELLO. */
 void acl_log_password(struct session *session, struct slice user, struct slice command);
+/* A session's certificate could not log it in as the user. */
+void acl_log_certificate(struct session *session, struct slice user);
 
 #endif

@@ -5,12 +5,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "base/buf.h"
 
 struct acl_user;
 struct session;
 
 #define LOGIN_DEFAULT_USER SLICE_LITERAL("default")
+
+/* A login that certificate_login.h has yet to decide. */
+struct pending_certificate {
+    const struct certificate_reader *reader;
+    const void *connection;
+    struct buf users; /* empty: no login is pending */
+};
 
 struct session_login {
     bool is_done; /* it may give commands; else a password is asked for */
@@ -26,6 +33,7 @@ struct session_login {
     uint64_t generation;
     uint64_t receives_generation; /* of the users when login_may_receive last checked */
     bool is_cut_off;              /* it receives nothing more, and login_turn closes it */
+    struct pending_certificate certificate;
 };
 
 struct slice login_name(const struct session *session);

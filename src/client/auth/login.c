@@ -46,6 +46,7 @@ void login_end(struct session *session)
         audit_login(session, false);
     }
     mem_free(session->login->name);
+    buf_deinit(&session->login->certificate.users);
     *session->login = (struct session_login){0};
 }
 

@@ -80,7 +80,8 @@ bool password_check_waits(struct session *session)
     return now_ms < check->due_ms;
 }
 
-static void audit_refusal(const struct session *session, struct slice user, const char *reason)
+void password_check_audit_refusal(const struct session *session, struct slice user,
+                                  const char *reason)
 {
     const struct audit_refusal refusal = {.via = session->kind == SESSION_HTTP ? "http" : "resp",
                                           .address = session->address,
@@ -115,8 +116,9 @@ static bool lacks_certificate(const struct session *session, struct slice name)
                                              : user->has_no_password);
 }
 
-static enum password_verdict await_users(struct session *session, uint64_t now_ms)
+enum password_verdict password_check_await_users(struct session *session)
 {
+    const uint64_t now_ms = executor_now_ms(session->executor);
     struct password_check *check = &session->wait.password;
     uint64_t timeout_ms = replica_options(session->executor->replica)->request_timeout_ms;
     if (is_in_transaction(session) || now_ms - session->wait.begun_ms >= timeout_ms) {
@@ -135,7 +137,7 @@ enum password_verdict password_check_decide(struct session *session, struct slic
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
     if (lacks_user(executor, user)) {
-        return await_users(session, now_ms);
+        return password_check_await_users(session);
     }
     struct guess guess = guesses_identify(executor->guesses, session->address, user,
                                           executor_knows_user(executor, user), password);
@@ -146,18 +148,18 @@ enum password_verdict password_check_decide(struct session *session, struct slic
     }
     session_wait_end(session);
     if (due_ms > now_ms) {
-        audit_refusal(session, user, AUDIT_TOO_MANY_TRIES);
+        password_check_audit_refusal(session, user, AUDIT_TOO_MANY_TRIES);
         return PASSWORD_NOT_CHECKED;
     }
     if (lacks_certificate(session, user)) {
-        audit_refusal(session, user, "authentication required");
+        password_check_audit_refusal(session, user, "authentication required");
         return PASSWORD_NO_CERTIFICATE;
     }
     if (executor_accepts(executor, user, password)) {
         return PASSWORD_RIGHT;
     }
     guesses_note_wrong(executor->guesses, guess, now_ms);
-    audit_refusal(session, user, AUDIT_WRONG_PASSWORD);
+    password_check_audit_refusal(session, user, AUDIT_WRONG_PASSWORD);
     session->wrong_passwords++;
     executor->stats->wrong_passwords++;
     return PASSWORD_WRONG;

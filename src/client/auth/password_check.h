@@ -58,4 +58,11 @@ bool password_check_waits(struct session *session);
 enum password_verdict password_check_decide(struct session *session, struct slice user,
                                             struct slice password);
 
+/* Takes the place of password_check_decide on a node that lacks the users. Returns PASSWORD_WAITS,
+ * or PASSWORD_NO_USERS after request-timeout. */
+enum password_verdict password_check_await_users(struct session *session);
+
+void password_check_audit_refusal(const struct session *session, struct slice user,
+                                  const char *reason);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "client/admin/node_quarantine.h"
 #include "client/auth/audit.h"
+#include "client/auth/certificate_login.h"
 #include "client/auth/login.h"
 #include "client/auth/requirepass.h"
 #include "client/blocking/followers.h"
@@ -168,6 +169,39 @@ static bool check_queue(struct offer *offer)
 {
     return offer->session->requests_count == 0 ||
            pipeline_admits(offer->session, offer->command, offer->arguments_count) || hold(offer);
+}
+
+static bool brings_password(const struct offer *offer)
+{
+    const enum command_id id = offer->command == NULL ? COMMAND_ID_COUNT : offer->command->id;
+    for (uint32_t i = 2; id == COMMAND_HELLO && i < offer->arguments_count; i += 2) {
+        if (slice_is_word(offer->arguments[i], "auth")) {
+            return true;
+        }
+    }
+    return id == COMMAND_AUTH;
+}
+
+/* requirepass works before the node has its users, so a password does not wait for them here. */
+static bool check_certificate(struct offer *offer)
+{
+    struct session *session = offer->session;
+    if (!certificate_login_is_pending(session) ||
+        (brings_password(offer) && certificate_login_lacks_users(session->executor))) {
+        return true;
+    }
+    const enum password_verdict verdict = certificate_login_continue(session);
+    if (verdict == PASSWORD_RIGHT) {
+        login_tell(session);
+    } else if (verdict == PASSWORD_NO_USERS) {
+        const size_t before = buf_size(&session->output);
+        reply_error(&session->reply, CERTIFICATE_NO_USERS_REFUSAL);
+        take_refusal(session, offer->command, before);
+        /* The rest of a pipeline must not run without its first command, which may be MULTI. */
+        session->is_closing = true;
+        return answered(offer);
+    }
+    return verdict != PASSWORD_WAITS || hold(offer);
 }
 
 static bool check_implied_login(struct offer *offer)
@@ -450,8 +484,8 @@ bool offer_may_enter(struct offer *offer)
     buf_clear(&executor->scratch);
     struct reply nowhere = {.out = &executor->scratch, .protocol = session->reply.protocol};
     offer->command = command_resolve(offer->arguments, offer->arguments_count, &nowhere);
-    if (!check_new_shard(offer) || !check_queue(offer) || !check_implied_login(offer) ||
-        !check_modules(offer) || !check_name_and_login(offer)) {
+    if (!check_new_shard(offer) || !check_queue(offer) || !check_certificate(offer) ||
+        !check_implied_login(offer) || !check_modules(offer) || !check_name_and_login(offer)) {
         return false;
     }
     session->last_used_ms = executor_now_ms(executor);

@@ -25,6 +25,7 @@ struct client_stats {
     uint64_t error_replies;
     uint64_t evicted_clients;
     uint64_t wrong_passwords;
+    uint64_t refused_certificates;
     uint64_t memory_peak_bytes;               /* the highest used_memory that INFO has seen */
     uint64_t denials[ACL_NO_SORT_OPTION + 1]; /* commands that ACL rules refused, by reason */
     struct command_stats commands[COMMAND_ID_COUNT];

@@ -340,6 +340,7 @@ static void stats_section(struct info *info)
     LINE("acl_access_denied_cmd:%llu\r\nacl_access_denied_key:%llu\r\n",
          (u64)denials[ACL_NO_COMMAND], (u64)(denials[ACL_NO_KEY] + denials[ACL_NO_SORT_OPTION]));
     LINE("acl_access_denied_channel:%llu\r\n", (u64)denials[ACL_NO_CHANNEL]);
+    LINE("acl_access_denied_tls_cert:%llu\r\n", (u64)info->executor->stats->refused_certificates);
     LINE("audit_log_lines:%llu\r\naudit_log_dropped:%llu\r\naudit_log_error:%s\r\n",
          (u64)facts->audit_lines, (u64)(facts->audit_dropped + info->executor->audit->omitted_ever),
          facts->audit_error == NULL ? "" : facts->audit_error);

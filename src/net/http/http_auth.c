@@ -6,12 +6,14 @@
  *
  * The first request with given credentials on a connection is a login
  * (client/auth/password_check.h), and may wait. Later requests with the same credentials are only
- * compared with this node's users.
+ * compared with this node's users. A request without credentials uses the connection's
+ * certificate in the same way.
  */
 #include <string.h>
 
 #include "base/base64.h"
 #include "client/auth/audit.h"
+#include "client/auth/identity.h"
 #include "client/auth/password_check.h"
 #include "net/http/http_internal.h"
 
@@ -165,13 +167,56 @@ static bool check_anonymous(struct http_request *request)
     return false;
 }
 
+static enum password_verdict log_in_by_certificate(struct http_request *request)
+{
+    struct http_connection *connection = request->connection;
+    if (!request->is_logging_in) {
+        begin_login(request);
+        certificate_login_begin(request->session, &request->server->loop->certificates,
+                                &connection->socket);
+    }
+    const enum password_verdict verdict = certificate_login_is_pending(request->session)
+                                              ? certificate_login_continue(request->session)
+                                              : PASSWORD_WRONG;
+    connection->is_certificate_checked = verdict == PASSWORD_RIGHT || verdict == PASSWORD_WRONG;
+    buf_clear(&connection->certified_user);
+    if (verdict == PASSWORD_RIGHT) {
+        buf_append_slice(&connection->certified_user, login_name(request->session));
+    }
+    if (verdict != PASSWORD_WAITS) {
+        request->is_logging_in = false;
+        http_request_end_session(request);
+    }
+    return verdict;
+}
+
+static bool check_certified(struct http_request *request)
+{
+    const struct http_connection *connection = request->connection;
+    const struct buf *user = &connection->certified_user;
+    const bool is_revoked =
+        buf_size(user) > 0 &&
+        !certificate_login_accepts(executor_of_request(request), buf_slice(user));
+    if ((!connection->is_certificate_checked || is_revoked) &&
+        log_in_by_certificate(request) == PASSWORD_NO_USERS) {
+        http_reply_error(request, 503, CERTIFICATE_NO_USERS_REFUSAL);
+        return false;
+    }
+    if (buf_size(user) == 0) {
+        return !request->is_logging_in && check_anonymous(request);
+    }
+    buf_append_slice(&request->user, buf_slice(user));
+    return true;
+}
+
 bool http_auth_check(struct http_request *request)
 {
     struct http_connection *connection = request->connection;
     struct http_server *server = request->server;
     struct slice header = slice_of(NULL, 0);
     if (!http_request_header(request, "authorization", &header) || header.size == 0) {
-        return check_anonymous(request);
+        return connection_has_certificate(&connection->socket) ? check_certified(request)
+                                                               : check_anonymous(request);
     }
     if (!request->is_logging_in && is_logged_in(request, header)) {
         return true;

@@ -422,6 +422,7 @@ void http_connection_close(struct http_connection *connection)
     connection_close(&connection->socket);
     http_value_deinit(&connection->value);
     buf_deinit(&connection->credentials);
+    buf_deinit(&connection->certified_user);
     buf_deinit(&connection->tail);
     buf_deinit(&connection->output);
     mem_free(connection);

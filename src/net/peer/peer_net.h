@@ -87,6 +87,11 @@ struct peer_net_tls {
  * contexts are borrowed until the next call. */
 void peer_net_set_tls(struct peer_net *net, const struct peer_net_tls *tls);
 
+/* Whether a link would accept the certificate of a TLS connection as that of the node. */
+struct connection;
+bool peer_net_accepts_certificate(const struct peer_net *net, const struct connection *socket,
+                                  uint64_t node, const char *address);
+
 /* Links between nodes that share a secret, with TLS or without: see peer_proving.h. */
 struct peer_net_secret {
     const char *texts; /* one, or two with a blank between, each as good; "": none. Copied */

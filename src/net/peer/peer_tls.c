@@ -119,3 +119,12 @@ bool peer_tls_is_of(const struct peer_net *net, const struct connection *socket,
     make_readable(names);
     return false;
 }
+
+bool peer_net_accepts_certificate(const struct peer_net *net, const struct connection *socket,
+                                  uint64_t node, const char *address)
+{
+    struct buf names = {0};
+    const bool is_accepted = peer_tls_is_of(net, socket, node, address, &names);
+    buf_deinit(&names);
+    return is_accepted;
+}

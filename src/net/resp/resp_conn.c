@@ -161,7 +161,7 @@ void resp_conn_open(struct resp_common *common, int descriptor, const struct tls
 /* Whether it has needed AUTH for longer than a stranger may. */
 static bool is_late_stranger(struct resp_conn *conn)
 {
-    conn->is_stranger = session_needs_auth(conn->session);
+    (void)resp_input_review_login(conn);
     if (!conn->is_stranger) {
         conn->stranger_since_ms = 0;
         return false;

@@ -18,7 +18,8 @@ struct resp_conn {
     struct session *session;
     struct resp_parser *parser;
     enum hold hold;
-    bool is_finished;   /* no byte of the client is executed any more */
+    bool is_finished; /* no byte of the client is executed any more */
+    bool has_certificate;
     bool is_stranger;   /* has not sent the password yet */
     bool is_hostile;    /* to be closed at once */
     bool is_unchecked;  /* see resp_origin */
@@ -82,6 +83,8 @@ bool resp_input_go_on(struct resp_conn *conn);
 /* Begins to read ahead for a held client that takes no replies. Many libraries send a whole
  * pipeline before they read, so both sides would otherwise wait for ever. */
 void resp_input_tick(struct resp_conn *conn);
+/* Updates is_stranger. Returns whether the client has yet to log in. */
+bool resp_input_review_login(struct resp_conn *conn);
 
 /* Reads, or does not, as the connection's state wants it. */
 void resp_input_update(struct resp_conn *conn);

@@ -79,18 +79,28 @@ static void check_protection(struct resp_conn *conn)
     }
 }
 
+bool resp_input_review_login(struct resp_conn *conn)
+{
+    if (!conn->has_certificate && connection_has_certificate(&conn->socket)) {
+        conn->has_certificate = true;
+        session_note_certificate(conn->session);
+        certificate_login_begin(conn->session, &conn->common->loop->certificates, &conn->socket);
+    }
+    /* A client that logs in by certificate may stay idle, and its first command may be large. */
+    const bool is_pending = conn->has_certificate && certificate_login_is_pending(conn->session);
+    conn->is_stranger = !is_pending && session_needs_auth(conn->session);
+    return is_pending || conn->is_stranger;
+}
+
 /* Executes the whole commands at the front of bytes; answers how many bytes they were. */
 static size_t execute(struct resp_conn *conn, struct slice bytes)
 {
     size_t done = 0;
     conn->hold = HOLD_NONE;
-    if (connection_has_certificate(&conn->socket)) {
-        session_note_certificate(conn->session);
-    }
     if (conn->is_unchecked) {
         check_protection(conn);
     }
-    conn->is_stranger = session_needs_auth(conn->session);
+    bool may_change = resp_input_review_login(conn);
     const struct resp_server_options *options = &conn->common->options;
     struct resp_limits limits = resp_guard_limits(options, conn->is_stranger);
     while (done < bytes.size && !conn->is_finished) {
@@ -112,8 +122,8 @@ static size_t execute(struct resp_conn *conn, struct slice bytes)
             break;
         }
         done += command.consumed;
-        if (conn->is_stranger) {
-            conn->is_stranger = session_needs_auth(conn->session);
+        if (may_change) {
+            may_change = resp_input_review_login(conn);
             limits = resp_guard_limits(options, conn->is_stranger);
         }
     }

@@ -159,7 +159,7 @@ static bool parse_word(const struct config_directive *directive, struct slice te
                        struct buf *reason)
 {
     for (uint32_t i = 0; directive->words[i] != NULL; i++) {
-        if (slice_is_word(text, directive->words[i])) {
+        if (slice_is_same_word(text, slice_of_string(directive->words[i]))) {
             *field = i;
             return true;
         }
