@@ -101,7 +101,7 @@ archive:
     requests: {cpu: 100m, memory: 128Mi}
 
 # A CronJob that takes full backups. It exists if url or claimName is set. The first five values
-# work as in 'archive', except that only backups in S3 can be encrypted.
+# work as in 'archive'.
 backup:
   url: ""
   credentialsSecret: ""

@@ -24,6 +24,6 @@
     "                 server option keep-log sets how far back its log reaches\n"                  \
     "  --cluster ID   choose among the clusters of a series or an archive. The first\n"            \
     "                 digits of the ID are enough\n"                                               \
-    "  --encryption-key FILE  the key of an encrypted archive or backup\n"
+    "  --encryption-key FILE  the key of an encrypted backup, series or archive\n"
 
 #endif

@@ -94,6 +94,12 @@ class Clock:
         return self
 
 
+def new_key(path: Path) -> list[Any]:
+    path.write_text(os.urandom(32).hex())
+    path.chmod(0o600)
+    return ["--encryption-key", path]
+
+
 class Archiver:
     def __init__(self, archive: "Archive", build: Path, variables: dict[str, str], *arguments: Any) -> None:
         self.log_file = archive.directory / f"archiver-{uuid.uuid4().hex}.log"

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from archives import data_of, write
+from archives import data_of, new_key, write
 from lib.cluster import environment, quorumctl, released_build
 
 
@@ -20,12 +20,6 @@ def download(archive, cluster, uploader):
     archive.location.parent.mkdir()
     archive.location.write_bytes(archive.read(name))
     return archive.location
-
-
-def new_key(path):
-    path.write_text(os.urandom(32).hex())
-    path.chmod(0o600)
-    return ["--encryption-key", path]
 
 
 @pytest.mark.parametrize("is_encrypted", [False, True], ids=["plain", "encrypted"])

@@ -195,11 +195,7 @@ def test_mistakes_end_the_start_with_a_remedy(cluster, in_s3, in_directory, tmp_
     assert "holds no archived cluster" in in_s3.verify(status=4)
     assert "holds no archived cluster" in in_s3.refusal(status=4)
 
-    key = tmp_path / "key"
-    key.write_text(os.urandom(32).hex())
-    for words in ((tmp_path / "file", "--encryption-key", key), (tmp_path / "file", "--follow"),
-                  ("--to", tmp_path / "series", "--encryption-key", key), (in_s3.location,),
-                  ("--forget", "--to", tmp_path / "series")):
+    for words in ((tmp_path / "file", "--follow"), (in_s3.location,), ("--forget", "--to", tmp_path / "series")):
         in_s3.run("backup", *words, *port, status=2)
     assert not (tmp_path / "file").exists() and not (tmp_path / "series").exists()
     in_directory.run("backup", "--to", tmp_path / "series", *port)

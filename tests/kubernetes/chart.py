@@ -392,7 +392,6 @@ class BadInput(unittest.TestCase):
             ({"archive": {"serviceAccountName": "a"}}, "archive.url"),
             ({"backup": ROLE | {"serviceAccountName": "arn:aws:iam::1:role/a"}}, "serviceAccountName"),
             ({"archive": S3 | {"keep": -1}}, "keep"), ({"backup": S3 | {"schedule": "3 * *"}}, "schedule"),
-            ({"backup": {"claimName": "a", "encryptionSecret": "key"}}, "cannot be encrypted"),
             ({"restore": S3 | {"until": "yesterday"}}, "until"), ({"restore": {"until": "@1"}}, "restore.url"),
         ]
         for values, named in cases:

@@ -38,7 +38,4 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
-{{- if and .Values.backup.claimName .Values.backup.encryptionSecret -}}
-{{- fail "backups in a volume cannot be encrypted. Remove backup.encryptionSecret, or use backup.url or archive" -}}
-{{- end -}}
 {{- end -}}

@@ -14,6 +14,7 @@
 #include "cli/data/ctl_series.h"
 #include "cli/data/ctl_survivors.h"
 #include "cli/data/ctl_upload.h"
+#include "cli/data/encrypted_backup.h"
 #include "storage/offline/backup_series.h"
 
 enum { PATH_BYTES = 4096 };
@@ -30,9 +31,10 @@ static enum ctl_exit save(const struct ctl_options *options, const char *path)
         return CTL_FAILED;
     }
     if (options->excluded_shards != 0) {
-        return ctl_survivors_back_up(options, path);
+        return ctl_survivors_back_up(options, path, part);
     }
-    enum ctl_exit answer = ctl_copy_save(&copy, &options->target, part);
+    const char *key_file = options->encryption_key;
+    enum ctl_exit answer = ctl_copy_save_with_key(&copy, &options->target, key_file, part);
     if (answer == CTL_OK) {
         answer = ctl_copy_put_in_place(part, path);
     }
@@ -51,11 +53,14 @@ static enum ctl_exit pipe_out(const struct ctl_options *options)
                          "standard output is a terminal; redirect it to a file or a pipe");
     }
     if (options->excluded_shards != 0) {
-        return ctl_survivors_back_up(options, NULL);
+        return ctl_survivors_back_up(options, NULL, NULL);
     }
     enum ctl_exit answer = ctl_copy_begin(&copy, &options->target);
     if (answer == CTL_OK) {
-        answer = ctl_copy_write(&copy, STDOUT_FILENO, name);
+        answer =
+            options->encryption_key != NULL
+                ? ctl_copy_save_with_key(&copy, &options->target, options->encryption_key, NULL)
+                : ctl_copy_write(&copy, STDOUT_FILENO, name);
     }
     ctl_copy_end(&copy);
     if (answer == CTL_OK) {
@@ -90,8 +95,8 @@ static enum ctl_exit run_to(const struct ctl_options *options)
     if (object_store_is_url(options->directory)) {
         return ctl_series_repeat(options, ctl_upload_once);
     }
-    if (options->encryption_key != NULL) {
-        return ctl_usage("backup", "a series in a directory cannot be encrypted; add --follow");
+    if (encrypted_backup_check_key(options->encryption_key) != CTL_OK) {
+        return CTL_FAILED;
     }
     if (archive_is_at(options->directory)) {
         return ctl_usage("backup", "that directory holds a continuous archive; add --follow, or "
@@ -135,8 +140,8 @@ static enum ctl_exit run(const struct ctl_options *options)
                    ? run_to(options)
                    : ctl_usage("backup", "--to DIR cannot be combined with FILE or --force");
     }
-    if (ctl_options_has(options, CTL_OPTION_FOLLOW) || options->encryption_key != NULL) {
-        return ctl_usage("backup", "--follow and --encryption-key require --to ARCHIVE");
+    if (ctl_options_has(options, CTL_OPTION_FOLLOW)) {
+        return ctl_usage("backup", "--follow requires --to ARCHIVE");
     }
     if (path != NULL && object_store_is_url(path)) {
         return ctl_usage("backup", "to back up to S3, put --to before the URL");
@@ -147,6 +152,9 @@ static enum ctl_exit run(const struct ctl_options *options)
     if (ctl_options_has(options, CTL_OPTION_EVERY) || ctl_options_has(options, CTL_OPTION_KEEP)) {
         return ctl_usage("backup", "--every and --keep require --to DIR");
     }
+    if (encrypted_backup_check_key(options->encryption_key) != CTL_OK) {
+        return CTL_FAILED;
+    }
     return strcmp(path, "-") == 0 ? pipe_out(options) : save(options, path);
 }
 
@@ -156,8 +164,8 @@ const struct ctl_command ctl_command_backup = {
     .usage = "FILE|- [--force] [--exclude N]\n"
              "       | --to DIR [--every TIME] [--keep COUNT]\n"
              "       | --to ARCHIVE [--follow] [--every TIME] [--keep COUNT]\n"
-             "         [--upload-every TIME] [--encryption-key FILE] [--dry-run] | --forget\n"
-             "       [-h HOST] [-p PORT] [-a PASSWORD]",
+             "         [--upload-every TIME] [--dry-run] | --forget\n"
+             "       [--encryption-key FILE] [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Copies the data of a running cluster from any node, while the cluster keeps\n"
             "serving. The backup is consistent as of one log index, which is printed. It\n"
             "contains everything that the node had applied when the backup was requested.\n\n"
@@ -171,7 +179,10 @@ const struct ctl_command ctl_command_backup = {
             "later, by verify or restore.\n\n"
             "  -f, --force  replace FILE if it exists\n"
             "  --exclude N  leave out the lost shard N, which may be a list: 0,4-5. The\n"
-            "               backup then lacks its slots\n\n"
+            "               backup then lacks its slots\n"
+            "  --encryption-key FILE\n"
+            "               encrypt the backup, series or archive with the key in FILE.\n"
+            "               Backups are then always full, and are verified in $TMPDIR\n\n"
             "With --to, DIR holds a series of backups, named by time and log index. Unchanged\n"
             "data is stored once, and no new file is added if nothing has changed. The newest\n"
             "file is always a full backup. Older files may be reverse deltas that need the\n"
@@ -192,8 +203,6 @@ const struct ctl_command ctl_command_backup = {
             "                with --follow, the time between uploads of the log, from 1s\n"
             "                (the default) to 10m. A longer time needs fewer requests, and\n"
             "                loses that much more if all nodes are lost\n"
-            "  --encryption-key FILE\n"
-            "                encrypt the archive with the key in FILE\n"
             "  --dry-run     with --follow, only test the key and the access to ARCHIVE\n"
             "  --forget      after the last archiver has stopped for good: the nodes keep\n"
             "                no more log for archives, and report no lag\n\n"

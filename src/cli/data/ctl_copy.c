@@ -26,6 +26,7 @@
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_parts.h"
 #include "cli/data/ctl_survivors.h"
+#include "cli/data/encrypted_backup.h"
 #include "cli/data/live_log.h"
 #include "storage/file/data_dir.h"
 #include "storage/state/state_bundle.h"
@@ -524,6 +525,23 @@ enum ctl_exit ctl_copy_save(struct ctl_copy *copy, const struct ctl_target *targ
     if (answer != CTL_OK) {
         (void)unlink(path);
     }
+    return answer;
+}
+
+enum ctl_exit ctl_copy_save_with_key(struct ctl_copy *copy, const struct ctl_target *target,
+                                     const char *key_file, const char *path)
+{
+    if (key_file == NULL) {
+        return ctl_copy_save(copy, target, path);
+    }
+    char plain[PATH_MAX];
+    if (!ctl_scratch_create(NULL, NULL)) {
+        ctl_copy_end(copy);
+        return CTL_FAILED;
+    }
+    enum ctl_exit answer = ctl_copy_save(copy, target, ctl_scratch_path("backup", plain));
+    answer = answer == CTL_OK ? encrypted_backup_write(plain, key_file, path) : answer;
+    ctl_scratch_remove();
     return answer;
 }
 

@@ -52,6 +52,11 @@ void ctl_copy_end(struct ctl_copy *copy);
 enum ctl_exit ctl_copy_save(struct ctl_copy *copy, const struct ctl_target *target,
                             const char *path);
 
+/* Works like ctl_copy_save. With a key_file, path is as for encrypted_backup_write, and the rows
+ * are verified in $TMPDIR, so the destination never holds plaintext. */
+enum ctl_exit ctl_copy_save_with_key(struct ctl_copy *copy, const struct ctl_target *target,
+                                     const char *key_file, const char *path);
+
 /* Whether something at path must not be replaced. may_replace (--force) allows a regular file. */
 bool ctl_copy_is_taken(const char *path, bool may_replace);
 

@@ -17,6 +17,7 @@
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_copy.h"
 #include "cli/data/ctl_data.h"
+#include "cli/data/encrypted_backup.h"
 #include "storage/file/data_dir.h"
 #include "storage/offline/backup_file.h"
 #include "storage/offline/backup_series.h"
@@ -83,7 +84,8 @@ static void note_unchanged(const struct backup_series *series, const struct ctl_
 /* What does not work here costs room, and no backup. */
 static void tidy(const struct backup_series *series, const struct ctl_options *options)
 {
-    if (series->count > 1 && backup_file_shrink(series, series->count - 2) != RESULT_OK) {
+    if (options->encryption_key == NULL && series->count > 1 &&
+        backup_file_shrink(series, series->count - 2) != RESULT_OK) {
         (void)fprintf(stderr,
                       "quorumctl: %s could not be converted to a delta and is kept unchanged\n",
                       series->names[series->count - 2].text);
@@ -140,7 +142,9 @@ static enum ctl_exit take_in(struct backup_series *series, const struct ctl_opti
     char path[PATH_MAX];
     struct backup_name name = next_name(series, copy->index);
     uint32_t listed = series->count;
-    enum result result = backup_file_select_own(series, part);
+    const char *key_file = options->encryption_key;
+    enum result result = key_file != NULL ? encrypted_backup_select_own(series, part, key_file)
+                                          : backup_file_select_own(series, part);
     if (result != RESULT_OK) {
         (void)unlink(part);
         return ctl_data_exit(result);
@@ -162,7 +166,7 @@ static enum ctl_exit take_in(struct backup_series *series, const struct ctl_opti
         (void)unlink(part);
         return CTL_NO;
     }
-    if (can_replace_newest(series, copy, part)) {
+    if (key_file == NULL && can_replace_newest(series, copy, part)) {
         return replace_newest(series, copy, part);
     }
     backup_series_path(series, &name, path);
@@ -181,16 +185,18 @@ static enum ctl_exit add(struct backup_series *series, const struct ctl_options 
     char part[PATH_MAX];
     backup_series_part_path(series, part);
     (void)unlink(part); /* What a run that was interrupted left. */
-    enum ctl_exit answer = ctl_copy_begin(&copy, &options->target);
+    const char *key_file = options->encryption_key;
+    enum ctl_exit answer = encrypted_backup_check_series(series, key_file);
+    answer = answer == CTL_OK ? ctl_copy_begin(&copy, &options->target) : answer;
     if (answer != CTL_OK) {
         return answer;
     }
-    if (is_there(series, &copy)) {
+    if (key_file == NULL && is_there(series, &copy)) {
         ctl_copy_end(&copy);
         note_unchanged(series, &copy);
         return CTL_OK;
     }
-    answer = ctl_copy_save(&copy, &options->target, part);
+    answer = ctl_copy_save_with_key(&copy, &options->target, key_file, part);
     return answer == CTL_OK ? take_in(series, options, &copy, part) : answer;
 }
 

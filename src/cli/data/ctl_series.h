@@ -4,7 +4,7 @@
  * the cluster has shards. If the data has not changed, only the newest file's modification time is
  * updated. A reader that has opened a file keeps a complete copy while the file is replaced. --keep
  * neither counts nor deletes unreadable files, other clusters' backups, or the files that those
- * need.
+ * need. With --encryption-key, every run adds a full backup.
  */
 #ifndef QUORUM_CLI_DATA_CTL_SERIES_H
 #define QUORUM_CLI_DATA_CTL_SERIES_H

@@ -17,6 +17,7 @@
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_parts.h"
+#include "cli/data/encrypted_backup.h"
 #include "cli/replay/shard_replay.h"
 #include "storage/file/file_copy.h"
 
@@ -109,13 +110,15 @@ static enum ctl_exit pipe_out(const struct backup_set *set)
     return CTL_OK;
 }
 
-enum ctl_exit ctl_survivors_back_up(const struct ctl_options *options, const char *path)
+enum ctl_exit ctl_survivors_back_up(const struct ctl_options *options, const char *path,
+                                    const char *part)
 {
     struct ctl_copy copy = {.context = NULL};
     struct ctl_parts *parts = NULL;
     char settled[PATH_MAX];
     (void)snprintf(settled, sizeof(settled), "%s", path == NULL ? "" : path);
-    if (!ctl_scratch_create(path == NULL ? NULL : dirname(settled), NULL)) {
+    const char *key_file = options->encryption_key;
+    if (!ctl_scratch_create(path == NULL || key_file != NULL ? NULL : dirname(settled), NULL)) {
         return CTL_FAILED;
     }
     enum ctl_exit answer =
@@ -123,7 +126,10 @@ enum ctl_exit ctl_survivors_back_up(const struct ctl_options *options, const cha
     if (answer == CTL_OK) {
         answer = write_settled(&copy, ctl_scratch_path("backup", settled), &parts);
     }
-    if (answer == CTL_OK) {
+    if (answer == CTL_OK && key_file != NULL) {
+        answer = encrypted_backup_write(settled, key_file, part);
+        answer = answer == CTL_OK && path != NULL ? ctl_copy_put_in_place(part, path) : answer;
+    } else if (answer == CTL_OK) {
         answer = path == NULL ? pipe_out(&parts->set) : ctl_copy_put_in_place(settled, path);
     }
     if (answer == CTL_OK) {

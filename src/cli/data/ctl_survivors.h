@@ -7,8 +7,10 @@
 
 /* Writes the backup to a path that may be replaced, or to standard output if path is NULL. It has
  * the shares of all transactions that the included shards know to have committed. Temporary files
- * lie beside the path, or else in $TMPDIR. */
-enum ctl_exit ctl_survivors_back_up(const struct ctl_options *options, const char *path);
+ * lie beside the path, or else in $TMPDIR. With --encryption-key they are always in $TMPDIR,
+ * and the encrypted file is first written to part, which is NULL if path is. */
+enum ctl_exit ctl_survivors_back_up(const struct ctl_options *options, const char *path,
+                                    const char *part);
 
 /* Completes the half-done transactions of a begun copy of all shards, of which one was too full to
  * do so. The result becomes copy->merged. */

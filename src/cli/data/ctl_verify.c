@@ -179,7 +179,9 @@ static enum ctl_exit verify_series(const struct source_request *request)
         char path[PATH_MAX];
         backup_series_path(&series, &series.names[i], path);
         const struct source_request file = {
-            .command = request->command, .kind = SOURCE_FILE, .place.location = path};
+            .command = request->command,
+            .kind = SOURCE_FILE,
+            .place = {.location = path, .key_file = request->place.key_file}};
         const enum ctl_exit verdict = verify_choice(&file);
         (void)fflush(stdout);
         if (verdict != CTL_OK) {

@@ -16,6 +16,7 @@
 #include "cli/ctl_scratch.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_until.h"
+#include "cli/data/encrypted_backup.h"
 #include "cli/data/source_download.h"
 #include "cli/data/source_series.h"
 #include "storage/offline/backup_file.h"
@@ -28,6 +29,20 @@ static bool has_series(const char *location)
     struct backup_series series = {.count = 0};
     const bool has_any = !object_store_is_url(location) &&
                          backup_series_open(&series, location) == RESULT_OK && series.count > 0;
+    backup_series_close(&series);
+    return has_any;
+}
+
+static bool has_encrypted_series(const char *location)
+{
+    struct backup_series series;
+    bool has_any = false;
+    const bool is_listed = backup_series_open(&series, location) == RESULT_OK;
+    for (uint32_t i = 0; is_listed && !has_any && i < series.count; i++) {
+        char path[PATH_MAX];
+        backup_series_path(&series, &series.names[i], path);
+        has_any = encrypted_backup_has_magic(path);
+    }
     backup_series_close(&series);
     return has_any;
 }
@@ -52,8 +67,9 @@ static enum source_kind kind_of(const char *location, bool has_log)
 static const char *find_mistake(const struct source_request *request)
 {
     struct ctl_moment moment;
-    if (request->place.key_file != NULL && request->kind != SOURCE_FILE) {
-        return "is not an archive, so it takes no --encryption-key";
+    if (request->place.key_file != NULL && request->kind != SOURCE_FILE &&
+        !has_encrypted_series(request->place.location)) {
+        return "is not an archive or an encrypted series, so it takes no --encryption-key";
     }
     if (request->place.cluster != NULL && request->kind != SOURCE_SERIES) {
         return "is not an archive or a series of backups, so it takes no --cluster";
@@ -166,6 +182,16 @@ static enum ctl_exit unpack_file(struct source *source, const struct source_requ
                       source->name);
         return CTL_NO;
     }
+    uint8_t id[RAFT_CLUSTER_ID_BYTES];
+    if (format == FORMAT_OTHER && request->place.key_file != NULL &&
+        !encrypted_backup_peek_cluster(path, NULL, id)) {
+        const bool is_readable = access(path, R_OK) == 0;
+        (void)fprintf(stderr, "quorumctl: %s %s%s; use another backup\n", source->name,
+                      is_readable ? "is truncated or damaged, or is not a backup"
+                                  : "cannot be read: ",
+                      is_readable ? "" : strerror(errno));
+        return is_readable ? CTL_NO : CTL_FAILED;
+    }
     if (format != FORMAT_ENCRYPTED && request->place.key_file != NULL) {
         char why[PATH_MAX];
         (void)snprintf(
@@ -180,23 +206,27 @@ static enum ctl_exit unpack_file(struct source *source, const struct source_requ
     if (!need_scratch(source, request)) {
         return CTL_FAILED;
     }
+    char packed[PATH_MAX];
+    memcpy(packed, path, sizeof(packed));
     (void)ctl_scratch_path("unpacked-backup", path);
     return format == FORMAT_UNMERGED
-               ? ctl_data_exit(state_bundle_merge_backup(source->input.path, path))
-               : source_download_unpack(source->input.path, source->name, request->place.key_file,
-                                        path);
+               ? ctl_data_exit(state_bundle_merge_backup(packed, path))
+               : source_download_unpack(packed, source->name, request->place.key_file, path);
 }
 
 /* A damaged download is linked as it is, so that it fails only if it is chosen. */
-static bool mirror_backup(const char *path)
+static bool mirror_backup(const char *path, const char *key_file)
 {
     char mirror[PATH_MAX];
     char absolute[PATH_MAX];
     (void)ctl_scratch_path(basename(path), mirror);
-    if (format_of(path) == FORMAT_COMPRESSED) {
-        const enum ctl_exit answer = source_download_unpack(path, path, NULL, mirror);
+    if (key_file != NULL || format_of(path) == FORMAT_COMPRESSED) {
+        const enum ctl_exit answer = source_download_unpack(path, path, key_file, mirror);
         if (answer != CTL_NO) {
             return answer == CTL_OK;
+        }
+        if (key_file != NULL) { /* bytes that are not authentic must not be used */
+            return truncate(mirror, 0) == 0;
         }
         (void)unlink(mirror);
     }
@@ -209,21 +239,26 @@ static bool mirror_backup(const char *path)
     return true;
 }
 
-/* If the series has downloads, this changes directory to a mirror in which they are unpacked. */
+/* If the series has downloads, this changes directory to a mirror in which they are unpacked.
+ * Only --log needs a mirror of an encrypted series. */
 static enum ctl_exit unpack_series(struct source *source, const struct source_request *request,
                                    char directory[PATH_MAX])
 {
     struct backup_series series = {.count = 0};
     char path[PATH_MAX];
+    const char *key_file = request->place.key_file;
     bool has_downloads = false;
     enum ctl_exit answer = ctl_data_exit(backup_series_open(&series, request->place.location));
+    answer = answer == CTL_OK ? encrypted_backup_check_series(&series, key_file) : answer;
     for (uint32_t i = 0; answer == CTL_OK && i < series.count; i++) {
         backup_series_path(&series, &series.names[i], path);
-        has_downloads |= format_of(path) == FORMAT_COMPRESSED;
+        has_downloads |=
+            key_file != NULL ? request->log != NULL : format_of(path) == FORMAT_COMPRESSED;
     }
     for (uint32_t i = 0; answer == CTL_OK && has_downloads && i < series.count; i++) {
         backup_series_path(&series, &series.names[i], path);
-        answer = need_scratch(source, request) && mirror_backup(path) ? CTL_OK : CTL_FAILED;
+        answer =
+            need_scratch(source, request) && mirror_backup(path, key_file) ? CTL_OK : CTL_FAILED;
     }
     if (has_downloads) {
         (void)ctl_scratch_path(".", directory);
@@ -265,7 +300,10 @@ static enum ctl_exit find_in_series(struct source *source, const struct source_r
     if (answer == CTL_OK && request->notes != NULL) {
         (void)fprintf(request->notes, "Using the backup %s\n", source->name);
     }
-    return answer;
+    return answer == CTL_OK &&
+                   (request->place.key_file != NULL || encrypted_backup_has_magic(source->path))
+               ? unpack_file(source, request, source->path)
+               : answer;
 }
 
 enum ctl_exit source_find(struct source *source, const struct source_request *request)

@@ -12,6 +12,7 @@
 #include "cli/archive/archive.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_parts.h"
+#include "cli/data/encrypted_backup.h"
 #include "cli/replay/backup_time.h"
 #include "cli/store/store_zstd.h"
 
@@ -148,6 +149,12 @@ static enum ctl_exit authenticate(struct download *download)
 enum ctl_exit source_download_unpack(const char *path, const char *name, const char *key_file,
                                      const char *out)
 {
+    if (encrypted_backup_check_key(key_file) != CTL_OK) {
+        return CTL_FAILED;
+    }
+    if (key_file != NULL && encrypted_backup_is_at(path, key_file)) {
+        return encrypted_backup_read(path, name, key_file, out);
+    }
     const struct archive_source place = {.location = ".", .key_file = key_file};
     struct download download = {.path = path, .name = name, .out = out};
     enum ctl_exit answer = archive_open(&download.archive, &place, NULL)

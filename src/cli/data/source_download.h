@@ -1,6 +1,7 @@
 /* source_download.h -- unpacks a backup that another tool has downloaded from a bucket.
  *
  * Such a file is compressed (cli/archive/archive.h), encrypted (cli/store/store_cipher.h), or both.
+ * The files of encrypted_backup.h look the same from outside, and are accepted too.
  */
 #ifndef QUORUM_CLI_DATA_SOURCE_DOWNLOAD_H
 #define QUORUM_CLI_DATA_SOURCE_DOWNLOAD_H

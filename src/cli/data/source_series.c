@@ -5,25 +5,22 @@
 #include <strings.h>
 
 #include "archive/log_time.h"
-#include "base/logger.h"
 #include "base/mem.h"
 #include "cli/ctl_moment.h"
 #include "cli/data/ctl_data.h"
+#include "cli/data/encrypted_backup.h"
 #include "cli/replay/backup_time.h"
 #include "storage/offline/backup_file.h"
 
 /* ---- Clusters ---- */
 
 /* Damage is reported when a file is used, and not each time that it is listed. */
-static bool read_cluster(const struct backup_series *series, uint32_t at, struct shard_id *out)
+static bool read_cluster(const struct backup_series *series, uint32_t at, const char *key_file,
+                         struct shard_id *out)
 {
     char path[PATH_MAX];
-    const enum logger_level level = logger_level();
     backup_series_path(series, &series->names[at], path);
-    logger_set_level((enum logger_level)(LOGGER_ERROR + 1));
-    const bool is_read = backup_file_read_cluster(path, out->bytes) == RESULT_OK;
-    logger_set_level(level);
-    return is_read;
+    return encrypted_backup_peek_cluster(path, key_file, out->bytes);
 }
 
 bool source_series_allows(const struct source_request *request,
@@ -36,12 +33,13 @@ bool source_series_allows(const struct source_request *request,
 }
 
 /* Appends a line for each cluster, the newest first, and returns their number. */
-static uint32_t put_clusters(const struct backup_series *series, struct buf *out)
+static uint32_t put_clusters(const struct backup_series *series, const char *key_file,
+                             struct buf *out)
 {
     struct shard_id *ids = mem_alloc_zeroed(series->count, sizeof(*ids));
     uint32_t count = 0;
     for (uint32_t i = series->count; i-- > 0;) {
-        bool is_new = read_cluster(series, i, &ids[count]);
+        bool is_new = read_cluster(series, i, key_file, &ids[count]);
         for (uint32_t known = 0; is_new && known < count; known++) {
             is_new = !shard_id_equals(&ids[known], &ids[count]);
         }
@@ -61,7 +59,7 @@ static enum ctl_exit keep_cluster(const struct source_request *request,
     bool is_found = false;
     for (uint32_t i = 0; i < series->count; i++) {
         struct shard_id id;
-        const bool is_read = read_cluster(series, i, &id);
+        const bool is_read = read_cluster(series, i, request->place.key_file, &id);
         if (!is_read || source_series_allows(request, id.bytes)) {
             series->names[count++] = series->names[i];
             is_found = is_found || is_read;
@@ -81,7 +79,7 @@ static enum ctl_exit check_one_cluster(const struct source_request *request,
                                        const struct backup_series *series)
 {
     struct buf lines = {0};
-    const bool is_one = put_clusters(series, &lines) <= 1;
+    const bool is_one = put_clusters(series, request->place.key_file, &lines) <= 1;
     const bool may_guess = request->may_guess_cluster && request->place.cluster == NULL;
     if (!is_one) {
         (void)fprintf(stderr,
@@ -102,6 +100,9 @@ enum ctl_exit source_series_list(const struct source_request *request, struct ba
     const enum result result = backup_series_open(out, directory);
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
+    }
+    if (encrypted_backup_check_series(out, request->place.key_file) != CTL_OK) {
+        return CTL_FAILED;
     }
     if (out->count > 0) {
         return request->place.cluster == NULL ? CTL_OK : keep_cluster(request, out);
@@ -135,19 +136,27 @@ static void warn_of_skipped(const struct backup_series *series, const int64_t *t
     }
 }
 
+static int64_t read_time_ms(const char *path, const char *key_file, int64_t fallback_ms)
+{
+    if (key_file != NULL) {
+        struct backup_summary summary;
+        return encrypted_backup_summarize(path, key_file, &summary) ? summary.time_ms : fallback_ms;
+    }
+    struct backup_time time;
+    return backup_time_read(path, &time) == RESULT_OK ? time.time_ms : fallback_ms;
+}
+
 /* A name has the time of the machine that took the backup, so it counts only for unreadable files.
  */
-static enum ctl_exit choose_by_time(const struct backup_series *series, int64_t until_ms,
-                                    char path[PATH_MAX])
+static enum ctl_exit choose_by_time(const struct backup_series *series, const char *key_file,
+                                    int64_t until_ms, char path[PATH_MAX])
 {
     int64_t *times_ms = mem_alloc_zeroed(series->count, sizeof(*times_ms));
     uint32_t *positions = mem_alloc_zeroed(series->count, sizeof(*positions));
     int64_t earliest_ms = INT64_MAX;
     for (uint32_t i = 0; i < series->count; i++) {
-        struct backup_time time;
         backup_series_path(series, &series->names[i], path);
-        times_ms[i] = backup_time_read(path, &time) == RESULT_OK ? time.time_ms
-                                                                 : 1000 * series->names[i].seconds;
+        times_ms[i] = read_time_ms(path, key_file, 1000 * series->names[i].seconds);
         earliest_ms = times_ms[i] < earliest_ms ? times_ms[i] : earliest_ms;
     }
     const uint32_t count = backup_time_choose(times_ms, series->count, until_ms, positions);
@@ -181,7 +190,7 @@ enum ctl_exit source_series_choose(const struct source_request *request, char pa
     enum ctl_exit answer = source_series_list(request, &series);
     answer = answer == CTL_OK ? check_one_cluster(request, &series) : answer;
     if (answer == CTL_OK && request->until != NULL && ctl_moment_parse(request->until, 0, &until)) {
-        answer = choose_by_time(&series, until.unix_ms, path);
+        answer = choose_by_time(&series, request->place.key_file, until.unix_ms, path);
     } else if (answer == CTL_OK) {
         backup_series_path(&series, &series.names[series.count - 1], path);
     }

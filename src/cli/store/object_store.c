@@ -6,6 +6,7 @@
 #include <openssl/crypto.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
@@ -323,6 +324,24 @@ enum store_outcome object_store_put(struct object_store *store, const char *name
     }
     return outcome == STORE_DIFFERENT ? compare_existing(store, name, size, hash)
                                       : explain(store, name, outcome);
+}
+
+bool object_store_encrypt(const struct object_store *store, const char *name,
+                          const struct object_stream *stream)
+{
+    ASSERT(store->has_key);
+    const struct store_upload plain = {name, stream->size, stream->source, stream->context};
+    struct store_upload stored;
+    struct store_cipher *cipher = store_cipher_encrypt(&store->key, &plain, &stored);
+    bool is_written = true;
+    for (uint64_t done = 0; is_written && done < stored.size; done += STORE_CHUNK_BYTES) {
+        uint8_t piece[STORE_CHUNK_BYTES];
+        const size_t size = min_u64(stored.size - done, sizeof(piece));
+        is_written = stored.source(stored.context, piece, size) &&
+                     stream->sink(stream->context, slice_of(piece, size));
+    }
+    (void)store_cipher_end(cipher);
+    return is_written;
 }
 
 bool object_store_needs_new_upload(const struct object_store *store)

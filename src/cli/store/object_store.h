@@ -84,6 +84,18 @@ MUST_CHECK enum store_outcome object_store_get_file(struct object_store *store, 
                                                     const char *name, object_sink *sink,
                                                     void *context);
 
+struct object_stream {
+    uint64_t size; /* of what the source supplies */
+    object_source *source;
+    object_sink *sink;
+    void *context;
+};
+
+/* Gives the sink what a put would store, for object_store_get_file. The store must have a key.
+ * Returns false if a callback has failed. */
+MUST_CHECK bool object_store_encrypt(const struct object_store *store, const char *name,
+                                     const struct object_stream *stream);
+
 MUST_CHECK enum store_outcome object_store_list(struct object_store *store,
                                                 const struct object_listing *listing);
 

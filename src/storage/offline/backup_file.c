@@ -24,21 +24,16 @@ static const struct state_store_options owner = {.node_name = "backup"};
 
 /* ---- What a file says of itself ---- */
 
-/* A Raft group gets a new ID when it is bootstrapped, restored or recovered. */
-struct group {
-    uint64_t shard;
-    uint8_t id[RAFT_CLUSTER_ID_BYTES];
-};
-
 struct head {
     uint64_t stamp; /* of its data */
     uint64_t built_on;
     bool holds_changes;
     enum state_layout layout;
-    bool is_set;                  /* of several shards */
-    struct state_db_totals whole; /* of the state's rows, whatever the file holds */
+    bool is_set;                               /* of several shards */
+    struct state_db_totals whole;              /* of the state's rows, whatever the file holds */
+    uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]; /* of its first shard */
     uint32_t groups_count;
-    struct group groups[LIMIT_SHARDS]; /* shard 0 first; an unsharded cluster counts as shard 0 */
+    struct backup_groups groups;
 };
 
 /* Tells data apart. The log grows without a change, too: by checks, or when a leader is elected. */
@@ -53,9 +48,13 @@ static uint64_t stamp_of(const struct state_meta *meta, const struct state_db_to
 
 static void add_group(struct head *head, uint64_t shard, const struct state_meta *meta)
 {
-    struct group *group = &head->groups[head->groups_count++];
-    group->shard = shard;
-    memcpy(group->id, meta->configuration.cluster_id, sizeof(group->id));
+    if (head->groups_count++ == 0) {
+        memset(&head->groups, 0, sizeof(head->groups));
+        memcpy(head->cluster_id, meta->configuration.cluster_id, RAFT_CLUSTER_ID_BYTES);
+    }
+    if (shard < LIMIT_SHARDS) {
+        memcpy(head->groups.ids[shard], meta->configuration.cluster_id, RAFT_CLUSTER_ID_BYTES);
+    }
 }
 
 static enum result read_set_head(struct held_file file, struct head *out)
@@ -127,7 +126,17 @@ enum result backup_file_read_cluster(const char *path, uint8_t out[RAFT_CLUSTER_
     struct head head;
     const enum result result = read_head(path, &head);
     if (result == RESULT_OK) {
-        memcpy(out, head.groups[0].id, RAFT_CLUSTER_ID_BYTES);
+        memcpy(out, head.cluster_id, RAFT_CLUSTER_ID_BYTES);
+    }
+    return result;
+}
+
+enum result backup_file_read_groups(const char *path, struct backup_groups *out)
+{
+    struct head head;
+    const enum result result = read_head(path, &head);
+    if (result == RESULT_OK) {
+        *out = head.groups;
     }
     return result;
 }
@@ -137,20 +146,6 @@ bool backup_file_is_foreign(const char *path, const uint8_t cluster_id[RAFT_CLUS
     uint8_t id[RAFT_CLUSTER_ID_BYTES];
     return backup_file_read_cluster(path, id) == RESULT_OK &&
            memcmp(id, cluster_id, sizeof(id)) != 0;
-}
-
-/* Shards come and go, so only those in both backups are compared. Shard 0 is in all. */
-static bool is_same_cluster(const struct head *a, const struct head *b)
-{
-    for (uint32_t i = 0; i < a->groups_count; i++) {
-        for (uint32_t j = 0; j < b->groups_count; j++) {
-            if (a->groups[i].shard == b->groups[j].shard &&
-                memcmp(a->groups[i].id, b->groups[j].id, RAFT_CLUSTER_ID_BYTES) != 0) {
-                return false;
-            }
-        }
-    }
-    return true;
 }
 
 struct listed {
@@ -191,7 +186,7 @@ enum result backup_file_select_own(struct backup_series *series, const char *own
         backup_series_path(series, &series->names[i], path);
         files[i] = read_head(path, &head) == RESULT_OK
                        ? (struct listed){head.stamp, head.built_on, head.holds_changes,
-                                         !is_same_cluster(&head, &own)}
+                                         !backup_groups_agree(&head.groups, &own.groups)}
                        : (struct listed){.is_protected = true};
     }
     for (uint32_t i = 0; i < count; i++) {

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "base/state_row.h"
+#include "storage/offline/backup_groups.h"
 #include "storage/offline/backup_series.h"
 #include "storage/state/state_store.h"
 
@@ -40,6 +41,8 @@ bool backup_file_is_same(const char *a, const char *b);
 /* Reads the ID of the file's cluster, or of its shard 0. */
 MUST_CHECK enum result backup_file_read_cluster(const char *path,
                                                 uint8_t out[RAFT_CLUSTER_ID_BYTES]);
+
+MUST_CHECK enum result backup_file_read_groups(const char *path, struct backup_groups *out);
 
 /* Whether the file is readable, and its cluster (or its shard 0) has another ID. */
 bool backup_file_is_foreign(const char *path, const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]);
