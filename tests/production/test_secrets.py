@@ -25,36 +25,47 @@ def logins(operator: Operator, user: str, word: str) -> set[str]:
                                       for host in HOSTS for shard in range(operator.shards))).split())
 
 
-def test_an_application_writes_while_the_secrets_change(build, package, shards):
+def apply(application: Application, words: str, hands_out: bool = True) -> None:
+    application.operator.apply(f"quorumctl init {words}")
+    application.await_writes()
+    if hands_out:
+        application.take_secrets()
+        application.await_writes()
+
+
+def processes(operator: Operator) -> list[str]:
+    return [operator.machines.run(host, "systemctl show -p MainPID 'quorum@*' | sort") for host in HOSTS]
+
+
+def test_an_application_writes_while_passwords_change(build, package, shards):
     with deploy(build, package, shards) as operator:
-        def apply(words: str, hands_out: bool = True) -> None:
-            operator.apply(f"quorumctl init {words}")
-            application.await_writes()
-            if hands_out:
-                application.take_secrets()
-                application.await_writes()
+        application, before = Application(operator), processes(operator)
+        # CONFIG REWRITE must not copy the administrator's password into the nodes' own options.
+        operator.run("quorumctl rotate secret deployment/secrets/cluster-secret")
+        old = {user: password(operator, user) for user in ("app", "default")}
+        operator.run("quorumctl init change-password admin")
+        apply(application, "change-password app")
+        for user, word in old.items():
+            assert logins(operator, user, word) == logins(operator, user, password(operator, user)) == {"OK"}
+        for user, word in old.items():
+            apply(application, f"finish-password {user}", hands_out=False)
+            assert logins(operator, user, word) == {"WRONGPASS"}
+        assert application.check() == [] and processes(operator) == before
 
-        def processes() -> list[str]:
-            return [operator.machines.run(host, "systemctl show -p MainPID 'quorum@*' | sort") for host in HOSTS]
 
-        application, before = Application(operator), processes()
+def test_an_application_writes_while_a_rebuilt_deployment_changes_its_ca(build, package, shards):
+    with deploy(build, package, shards) as operator:
+        application, before = Application(operator), processes(operator)
         operator.run("openssl rand -hex 32 >rotated; quorumctl rotate secret rotated")
-        for user in ("app", "default"):
-            old = password(operator, user)
-            apply(f"change-password {user}")
-            assert logins(operator, user, old) == logins(operator, user, password(operator, user)) == {"OK"}
-            apply(f"finish-password {user}", hands_out=False)
-            assert logins(operator, user, old) == {"WRONGPASS"}
-
         operator.run("rm -r deployment\n" + re.findall(r"```sh\n(.*?)```", SECRETS, re.S)[0] + "cmp rotated deployment/secrets/cluster-secret")
         operator.run(COMPANY)
-        apply("change-ca chain.crt")
+        apply(application, "change-ca chain.crt")
         operator.run("""quorumctl init switch-ca || for csr in deployment/requests/*.csr; do
             openssl x509 -req -in $csr -out ${csr%.csr}.crt -CA team.crt -CAkey team.key -copy_extensions copy -days 365; done""")
-        apply("switch-ca", hands_out=False)
-        apply("finish-ca")
+        apply(application, "switch-ca", hands_out=False)
+        apply(application, "finish-ca")
         operator.run("cmp root.crt app/ca.crt")
-        assert application.check() == [] and processes() == before
+        assert application.check() == [] and processes(operator) == before
 
         # Only new links show that the nodes accept each other's certificates.
         operator.machines.run(HOSTS[2], "sudo systemctl restart 'quorum@*'")
