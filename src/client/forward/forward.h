@@ -60,8 +60,9 @@ struct waiter;
 struct forward_tries {
     uint64_t since_ms; /* of the first; 0: there was none */
     uint64_t since_us;
-    uint64_t late_bytes; /* a charge for its window that has shown only under its locks */
-    uint64_t excused_ms; /* the time that busy links and long commands have cost them */
+    uint64_t late_bytes;  /* a charge for its window that has shown only under its locks */
+    uint64_t heavy_bytes; /* of the effects of a try whose LOCKs had announced far less */
+    uint64_t excused_ms;  /* the time that busy links and long commands have cost them */
     uint32_t count;
     uint32_t conflicts;
     bool must_wait;       /* The next try waits for its window, as a first try does. */
@@ -180,8 +181,9 @@ enum { FORWARD_HABITS = 256, FORWARD_HOSTS = 1024 };
 /* What the recent runs of a script have done. */
 struct script_habit {
     uint64_t hash;
-    uint32_t escapes; /* since it last needed only one shard */
-    bool is_idle;     /* its last run on lent values has changed nothing */
+    uint64_t effect_bytes; /* of its last lent run, with maxdata */
+    uint32_t escapes;      /* since it last needed only one shard */
+    bool is_idle;          /* its last run on lent values has changed nothing */
 };
 
 /* What the last pop or move from some keys has found: run_pop.c. */

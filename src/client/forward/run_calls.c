@@ -175,6 +175,7 @@ void run_lock(struct run *run, struct share *share)
                            ? forward_item_command(run->session->forwarding, 0)
                            : buf_slice(&share->commands);
     }
+    call.expected_bytes = run_is_lent(run) ? (int64_t)run->lent.expected_bytes : 0;
     call.reply = buf_slice(&share->names);
     if (run_is_sweep(run)) {
         call.participants = buf_slice(&run->sweep.names);

@@ -1,4 +1,4 @@
-/* run_habits.c -- which scripts usually leave their shard, and which ones usually change nothing.
+/* run_habits.c -- which scripts usually leave their shard, and how much they usually change.
  *
  * A script whose declared keys are in one shard begins there. If it needs another key, that shard
  * undoes it, and this node runs it on lent values. Knowing that beforehand saves the first call.
@@ -6,7 +6,9 @@
 #include "client/forward/run_lend.h"
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "client/forward/run_pop.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/shard/shard_identity.h"
 
 enum { USUAL_ESCAPES = 2 };
@@ -93,5 +95,35 @@ void run_note_idle(const struct run *run, bool is_idle)
         habit->is_idle = is_idle;
     } else if (habit != NULL && is_idle) {
         *habit = (struct script_habit){.hash = hash, .is_idle = true};
+    }
+}
+
+bool run_announces_effects(const struct run *run)
+{
+    return run->planning.has_scripts && !run->is_read && cold_limit_maxdata(run->replica) != 0 &&
+           shards_are_at_level(run->replica, LEVEL_LIMITS_AT_LOCK);
+}
+
+uint64_t run_expect_effects(const struct run *run)
+{
+    if (!run_announces_effects(run)) {
+        return 0;
+    }
+    uint64_t hash = 0;
+    const struct script_habit *habit = find_habit(run, 0, &hash);
+    return max_u64(run_tries(run)->heavy_bytes,
+                   habit != NULL && habit->hash == hash ? habit->effect_bytes : 0);
+}
+
+/* Small effects mostly rewrite lent values, which their shards weigh. */
+void run_note_effects(const struct run *run, uint64_t bytes)
+{
+    enum { SMALL_BYTES = 16 * 1024 };
+    uint64_t hash = 0;
+    struct script_habit *habit = find_habit(run, 0, &hash);
+    if (habit != NULL && habit->hash == hash) {
+        habit->effect_bytes = bytes > SMALL_BYTES ? bytes : 0;
+    } else if (habit != NULL && bytes > SMALL_BYTES) {
+        *habit = (struct script_habit){.hash = hash, .effect_bytes = bytes};
     }
 }

@@ -273,6 +273,44 @@ static enum run_progress ask_for_round(struct run *run)
     return RUN_BEGINS_AGAIN;
 }
 
+/* With maxdata, heavy writes have to wait before they get their locks. Returns whether the run must
+ * therefore begin again, either with LOCKs that announce its effects or as a smaller group. */
+static bool exceeds_announcement(struct run *run)
+{
+    enum { SURPRISE_BYTES = 32 * 1024, GROUP_BYTES = 256 * 1024, FEW = 4 };
+    const enum lend_state state = lend_next(run->lent.scratch);
+    if ((state != LEND_ROUND && state != LEND_DONE) || !run_announces_effects(run)) {
+        return false;
+    }
+    const struct lend_weight weight = lend_weigh(run->lent.scratch);
+    const uint32_t runs = run->lent.group.members_count + 1;
+    const uint64_t bytes = weight.sent_bytes / runs;
+    const bool is_surprise =
+        bytes > 2 * run->lent.expected_bytes + SURPRISE_BYTES && run_tries(run)->heavy_bytes == 0;
+    /* A smaller group would not change less of the values that its members have in common. */
+    const bool has_own_stubs = weight.stubs_count > max_u64(FEW, runs / 2);
+    if (is_surprise || state == LEND_DONE) {
+        run_note_effects(run, bytes);
+    }
+    const uint64_t run_bytes = 1 + bytes + (has_own_stubs ? weight.stub_bytes / runs : 0);
+    const uint32_t group_max = (uint32_t)max_u64(FEW / 2, GROUP_BYTES / run_bytes);
+    const bool splits = runs > 2 * group_max;
+    if (!splits && !is_surprise) {
+        return false;
+    }
+    for (const struct run *each = run; each != NULL; each = run_group_next(run, each)) {
+        run_tries(each)->group_max = splits ? group_max : run_tries(each)->group_max;
+        forward_restart_timeout(each->session->forwarding, replica_now_ms(run->replica));
+    }
+    if (splits) {
+        forget_tries(run);
+    } else {
+        run_tries(run)->heavy_bytes = bytes;
+        run_lend_discard_pass(run);
+    }
+    return true;
+}
+
 enum run_progress run_lend_advance(struct run *run)
 {
     if (run->lent.scratch == NULL && !begin_scratch(run)) {
@@ -284,6 +322,9 @@ enum run_progress run_lend_advance(struct run *run)
     }
     while (lend_next(run->lent.scratch) == LEND_PASS) {
         run_lend_pass(run);
+    }
+    if (exceeds_announcement(run)) {
+        return RUN_BEGINS_AGAIN;
     }
     switch (lend_next(run->lent.scratch)) {
     case LEND_ROUND:

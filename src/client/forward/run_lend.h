@@ -33,6 +33,11 @@ void run_note_stay(const struct run *run);
 /* Whether the oldest item is a script or a pop that will probably change nothing. */
 bool run_expects_idle(const struct run *run);
 void run_note_idle(const struct run *run, bool is_idle);
+/* Whether the run's LOCKs announce the size of its effects, for replica/write/value_gate.h. */
+bool run_announces_effects(const struct run *run);
+/* The size to announce, or 0. */
+uint64_t run_expect_effects(const struct run *run);
+void run_note_effects(const struct run *run, uint64_t bytes);
 
 /* ---- run_lend_plan.c ---- */
 

@@ -193,6 +193,7 @@ static void choose_form(struct run *run)
                         run->has_rounds && run_expects_idle(run);
     run->is_read |= run->lent.is_poll;
     run->form = needs_locks || !run->is_read ? RUN_LOCKED : RUN_VALIDATED;
+    run->lent.expected_bytes = run_expect_effects(run);
 }
 
 void run_lend_widen(struct run *run)

@@ -140,14 +140,15 @@ struct run_group {
 
 struct lent_state {
     struct lend_scratch *scratch;
-    uint64_t charge;        /* lend_keep_charge */
-    uint64_t named_shards;  /* a bit for each shard of a key that its commands name */
-    uint32_t call_flags;    /* CALL_LENDS_KEYS and its relatives */
-    uint32_t command_flags; /* for the shards that a round adds */
-    uint32_t passed_count;  /* the items that the last pass has run */
-    bool has_spanning;      /* some of its items need lent values even when they run alone */
-    bool is_cut;            /* the reply of the last pass exceeds the client's limit */
-    bool is_poll;           /* its command may write, but is tried as a read */
+    uint64_t charge;         /* lend_keep_charge */
+    uint64_t expected_bytes; /* call.expected_bytes of its LOCKs */
+    uint64_t named_shards;   /* a bit for each shard of a key that its commands name */
+    uint32_t call_flags;     /* CALL_LENDS_KEYS and its relatives */
+    uint32_t command_flags;  /* for the shards that a round adds */
+    uint32_t passed_count;   /* the items that the last pass has run */
+    bool has_spanning;       /* some of its items need lent values even when they run alone */
+    bool is_cut;             /* the reply of the last pass exceeds the client's limit */
+    bool is_poll;            /* its command may write, but is tried as a read */
     struct run *heavy; /* If lend_is_too_heavy, the item at this run's passed_count is the cause. */
     struct waiting_script waiting;
     struct run_group group;

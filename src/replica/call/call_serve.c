@@ -26,6 +26,7 @@
 #include "replica/shard/definitions.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/write/backlog.h"
+#include "replica/write/value_gate.h"
 #include "script/script.h"
 
 enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
@@ -444,6 +445,7 @@ static void propose(struct replica *replica, const struct call_header *header,
     } else if (call->kind == CALL_LOCK && (call->flags & CALL_IS_SHARED) == 0) {
         struct call lock = *call; /* the rest is for call_read.c */
         lock.watches = lock.keys = lock.commands = slice_of(NULL, 0);
+        lock.expected_bytes = 0;
         call_encode(&lock, out);
     }
     mem_reclaim_for_copies(bytes.size, 1); /* in a batch */
@@ -485,6 +487,7 @@ void call_serve_release_held(struct replica *replica)
 {
     struct list *callers = &replica->calls->callers;
     struct list *served = NULL;
+    value_gate_clear_promises(replica);
     for (struct list *link = callers->next; link != callers; link = link->next) {
         struct caller *caller = LIST_MEMBER(link, struct caller, link);
         if (!list_is_empty(&caller->held) && call_serve_is_ready(replica) &&

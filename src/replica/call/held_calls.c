@@ -12,13 +12,19 @@ struct held_call {
     struct call_header header;
     struct call call; /* borrows from bytes */
     struct gate_weight weight;
+    uint64_t promised_until_ms; /* 0: the call still waits */
     size_t size;
     uint8_t bytes[];
 };
 
-/* A transaction waits before it gets its lock, so that it does not keep others from these keys. */
+/* A transaction waits before it gets its lock, so that it does not keep others from these keys.
+ * A lent one also waits before a STEP adds keys to that lock. */
 static struct gate_weight weigh_call(const struct replica *replica, const struct call *call)
 {
+    if ((call->flags & (CALL_LENDS_KEYS | CALL_ONLY_READS)) == CALL_LENDS_KEYS) {
+        return (struct gate_weight){.bytes = (uint64_t)call->expected_bytes +
+                                             value_gate_weigh_keys(replica, call->keys)};
+    }
     if (call->kind == CALL_LOCK) {
         const bool is_shared = (call->flags & CALL_IS_SHARED) != 0;
         const struct gate_weight weight =
@@ -38,22 +44,48 @@ static bool may_pass(struct replica *replica, struct gate_weight weight)
             value_gate_admits(replica, GATE_CALLS, weight, 0));
 }
 
+/* The values of a lent transaction change several round trips after its call has passed. */
+static bool makes_promise(const struct call *call, struct gate_weight weight)
+{
+    return (call->flags & CALL_LENDS_KEYS) != 0 && weight.bytes > VALUE_GATE_EXEMPT_BYTES;
+}
+
+/* Promises expire, because two transactions may wait at the gates of each other's shards. */
+static uint64_t find_promise_end_ms(const struct replica *replica)
+{
+    return replica->now_ms + replica->options.request_timeout_ms / 2;
+}
+
+static bool is_promised(struct replica *replica, const struct held_call *held)
+{
+    const struct call_name lock = {
+        held->header.origin, held->call.kind == CALL_LOCK ? held->call.number : held->call.lock};
+    return makes_promise(&held->call, held->weight) && replica->now_ms < held->promised_until_ms &&
+           (!call_origins_is_used(replica, &lock) || locks_find(replica, &lock) != NULL);
+}
+
 bool held_calls_add(struct replica *replica, struct list *queue, const struct call_header *header,
                     const struct call *call, struct slice bytes)
 {
     const struct gate_weight weight = weigh_call(replica, call);
-    if (may_pass(replica, weight)) {
+    const bool passes = may_pass(replica, weight);
+    if (passes) {
         (void)value_gate_charge(replica, GATE_CALLS, weight);
-        return false;
+        if (!makes_promise(call, weight)) {
+            return false;
+        }
     }
     struct held_call *held = mem_alloc(sizeof(*held) + bytes.size);
-    *held = (struct held_call){.header = *header, .weight = weight, .size = bytes.size};
+    *held = (struct held_call){.header = *header,
+                               .weight = weight,
+                               .promised_until_ms = passes ? find_promise_end_ms(replica) : 0,
+                               .size = bytes.size};
     memcpy(held->bytes, bytes.bytes, bytes.size);
     const bool is_decoded = call_decode(slice_of(held->bytes, held->size), &held->call);
     ASSERT(is_decoded);
     list_init(&held->link);
     list_push_back(queue, &held->link);
-    return true;
+    return !passes;
 }
 
 bool held_calls_release(struct replica *replica, struct list *queue, uint64_t floor,
@@ -63,12 +95,17 @@ bool held_calls_release(struct replica *replica, struct list *queue, uint64_t fl
     for (struct list *link = queue->next; link != queue;) {
         struct held_call *held = LIST_MEMBER(link, struct held_call, link);
         link = link->next;
-        if (held->call.number >= floor) {
+        if (held->promised_until_ms == 0 && held->call.number >= floor) {
             if (!may_pass(replica, held->weight)) {
                 continue;
             }
             has_used_turn |= !value_gate_charge(replica, GATE_CALLS, held->weight);
             propose(replica, &held->header, &held->call, slice_of(held->bytes, held->size));
+            held->promised_until_ms = find_promise_end_ms(replica);
+        }
+        if (is_promised(replica, held)) {
+            value_gate_note_promise(replica, held->weight.bytes);
+            continue;
         }
         list_remove(&held->link);
         mem_free(held);

@@ -1,7 +1,8 @@
 /* held_calls.h -- private: the calls that wait at write/value_gate.h before they are proposed.
  *
  * To its origin, such a call is in a backlog. It keeps its place in the origin's write window,
- * which bounds this queue.
+ * which bounds this queue. A call that lends keys stays in the queue after it has passed, so that
+ * its weight counts until its lock ends.
  */
 #ifndef QUORUM_REPLICA_CALL_HELD_CALLS_H
 #define QUORUM_REPLICA_CALL_HELD_CALLS_H

@@ -155,6 +155,14 @@ struct lend_question {
 /* The size of the values that the shards have hidden, or are to hide in the next round. */
 uint64_t lend_hidden_bytes(const struct lend_scratch *scratch);
 
+/* An estimate of what the last pass would leave for the shards' snapshots. */
+struct lend_weight {
+    uint64_t sent_bytes; /* of its effects and hidden values */
+    uint64_t stub_bytes; /* of the values that it changes on their shards */
+    uint32_t stubs_count;
+};
+struct lend_weight lend_weigh(const struct lend_scratch *scratch);
+
 /* Appends what a shard is to try or hide in this round, if anything. */
 struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out);
 

@@ -120,6 +120,19 @@ uint64_t lend_hidden_bytes(const struct lend_scratch *scratch)
     return bytes;
 }
 
+struct lend_weight lend_weigh(const struct lend_scratch *scratch)
+{
+    struct lend_weight weight = {.sent_bytes = scratch->memory.sent + lend_hidden_bytes(scratch)};
+    for (uint32_t i = 0; i < scratch->lent.count; i++) {
+        const struct lent_key *key = scratch->lent.keys[i];
+        if (key->was_stub && key->is_written) {
+            weight.stub_bytes += key->data_bytes;
+            weight.stubs_count++;
+        }
+    }
+    return weight;
+}
+
 struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
 {
     struct lender *lender = lend_find_lender(scratch, shard);

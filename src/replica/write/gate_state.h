@@ -40,7 +40,8 @@ struct value_gate {
     bool has_many_values; /* The values are large enough in total to stop this node. */
     bool is_closed;
     bool awaits_slow_save;
-    bool has_held; /* A write had to wait since the last turn. */
+    bool has_held;           /* A write had to wait since the last turn. */
+    uint64_t promised_bytes; /* value_gate_note_promise */
     uint64_t flight_bytes_max;
     uint64_t generation;
     uint64_t credited_ms;

@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "command/command_support.h"
 #include "command/command_values.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "replica/apply/exec_entry.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
@@ -12,6 +13,7 @@
 #include "replica/snapshot/snapshot.h"
 #include "replica/write/learned_weights.h"
 #include "replica/write/throttle.h"
+#include "wire/shard/shard_call.h"
 
 enum {
     /* All members share these parts of the memory for values: the first for writes in flight, and
@@ -93,6 +95,24 @@ struct gate_weight value_gate_weigh_batch(const struct replica *replica, struct 
                                      : (struct gate_weight){0};
 }
 
+uint64_t value_gate_weigh_keys(const struct replica *replica, struct slice keys)
+{
+    const struct value_gate *gate = &replica->cold->gate;
+    uint64_t bytes = 0;
+    struct bytes_reader reader = bytes_reader_of(keys);
+    for (struct call_key key;
+         gate->is_on && gate->has_many_values && call_key_next(&reader, &key);) {
+        const struct item *item =
+            key.is_overwritten ? NULL
+                               : keyspace_peek_stored(replica->keyspace, key.database, key.name);
+        /* A paused command may be changing any value that is in memory. */
+        if (item != NULL && (!replica_is_paused(replica) || keyspace_item_is_cold(item))) {
+            bytes += keyspace_item_saved_bytes(replica->keyspace, item);
+        }
+    }
+    return 2 * bytes; /* A value counts as unsaved for its trial, and again for the commit. */
+}
+
 static uint64_t flight_bytes(const struct gate_allowance *allowance)
 {
     return allowance->older_bytes + allowance->newer_bytes;
@@ -127,6 +147,16 @@ bool value_gate_charge(struct replica *replica, enum gate_lane lane, struct gate
     const bool is_covered = bytes <= allowance->credit_bytes;
     allowance->credit_bytes -= is_covered ? bytes : 0;
     return is_covered;
+}
+
+void value_gate_clear_promises(struct replica *replica)
+{
+    replica->cold->gate.promised_bytes = 0;
+}
+
+void value_gate_note_promise(struct replica *replica, uint64_t bytes)
+{
+    replica->cold->gate.promised_bytes += bytes;
 }
 
 /* Returns whether any weight has left the batches. */
@@ -190,10 +220,15 @@ bool value_gate_turn(struct replica *replica)
     const uint64_t unsaved_bytes = figures.unsaved_bytes +
                                    flight_bytes(&gate->lanes[GATE_CLIENTS]) +
                                    flight_bytes(&gate->lanes[GATE_CALLS]);
-    const bool is_full = is_saving && unsaved_bytes > memory_bytes / 2;
+    /* Without a snapshot that advances, waiting helps only against promises. */
+    const bool is_full =
+        gate->promised_bytes +
+            (is_saving ? unsaved_bytes : min_u64(unsaved_bytes, memory_bytes / 4)) >
+        memory_bytes / 2;
     const bool is_peer_full = awaits_peer(replica, save_ms);
     gate->is_on = true;
-    gate->has_many_values = figures.loose_bytes + figures.cold_bytes > memory_bytes / 4;
+    gate->has_many_values =
+        figures.loose_bytes + figures.cold_bytes + gate->promised_bytes > memory_bytes / 4;
     gate->is_closed = gate->has_many_values && (is_full || is_peer_full);
     gate->awaits_slow_save = is_peer_full || cold_limit_is_save_slow(replica);
     gate->flight_bytes_max = share / FLIGHT_DIVISOR;

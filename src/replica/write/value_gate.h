@@ -31,6 +31,9 @@ struct gate_weight value_gate_weigh(const struct replica *replica, uint32_t data
                                     const struct slice *arguments, uint32_t count);
 struct gate_weight value_gate_weigh_batch(const struct replica *replica, struct slice commands);
 
+/* The bytes that become unsaved if all keys in a list of struct call_key change. */
+uint64_t value_gate_weigh_keys(const struct replica *replica, struct slice keys);
+
 uint64_t value_gate_count_bytes(const struct replica *replica, struct gate_weight weight);
 
 /* Whether a write has to wait until more of its kind have run, however light it seems. */
@@ -43,6 +46,10 @@ bool value_gate_admits(struct replica *replica, enum gate_lane lane, struct gate
 /* Counts a write that is about to be added to this node's batches. Returns whether the credit has
  * covered it. */
 bool value_gate_charge(struct replica *replica, enum gate_lane lane, struct gate_weight weight);
+
+/* A promise is the bytes that an admitted transaction has yet to write. Each turn recounts them. */
+void value_gate_clear_promises(struct replica *replica);
+void value_gate_note_promise(struct replica *replica, uint64_t bytes);
 
 /* Call it once a turn. Returns whether writes wait here for work that is advancing. */
 bool value_gate_turn(struct replica *replica);

@@ -87,12 +87,12 @@ static inline struct slice get_slice(struct field_reader *reader)
     return has_field(reader) ? bytes_get_slice(&reader->bytes) : slice_of(NULL, 0);
 }
 
-enum { TIME_BYTES_MAX = 10 };
+enum { NUMBER_BYTES_MAX = 10 };
 
-static struct slice slice_of_time(int64_t time_ms, uint8_t bytes[TIME_BYTES_MAX])
+static struct slice slice_of_number(int64_t number, uint8_t bytes[NUMBER_BYTES_MAX])
 {
     size_t size = 0;
-    uint64_t rest = time_ms < 0 || time_ms > CALL_TIME_MS_MAX ? 0 : (uint64_t)time_ms;
+    uint64_t rest = number < 0 || number > CALL_TIME_MS_MAX ? 0 : (uint64_t)number;
     for (; rest >= 0x80; rest >>= 7) {
         bytes[size++] = (uint8_t)(rest | 0x80);
     }
@@ -100,11 +100,11 @@ static struct slice slice_of_time(int64_t time_ms, uint8_t bytes[TIME_BYTES_MAX]
     return slice_of(bytes, size);
 }
 
-static int64_t time_of_slice(struct slice bytes)
+static int64_t number_of_slice(struct slice bytes)
 {
     struct bytes_reader reader = bytes_reader_of(bytes);
-    const uint64_t time_ms = bytes.size == 0 ? 0 : bytes_get_varint(&reader);
-    return time_ms > CALL_TIME_MS_MAX ? 0 : (int64_t)time_ms;
+    const uint64_t number = bytes.size == 0 ? 0 : bytes_get_varint(&reader);
+    return number > CALL_TIME_MS_MAX ? 0 : (int64_t)number;
 }
 
 static bool is_whole(const struct field_reader *reader)
@@ -129,12 +129,16 @@ void call_encode(const struct call *call, struct buf *out)
                                 call->reply_bytes_max,
                                 call->request,
                                 call->client};
-    uint8_t bytes[TIME_BYTES_MAX];
+    uint8_t bytes[NUMBER_BYTES_MAX];
     const struct slice time =
-        call->time_ms == 0 ? slice_of(NULL, 0) : slice_of_time(call->time_ms, bytes);
+        call->time_ms == 0 ? slice_of(NULL, 0) : slice_of_number(call->time_ms, bytes);
+    uint8_t size_bytes[NUMBER_BYTES_MAX];
+    const struct slice expected = call->expected_bytes == 0
+                                      ? slice_of(NULL, 0)
+                                      : slice_of_number(call->expected_bytes, size_bytes);
     const struct slice slices[] = {
         call->claims, call->watches, call->keys,  call->commands, call->effects, call->participants,
-        call->retry,  call->user,    call->reply, time,           call->receipt};
+        call->retry,  call->user,    call->reply, time,           call->receipt, expected};
     put_fields(out, numbers, sizeof(numbers) / sizeof(numbers[0]), slices,
                sizeof(slices) / sizeof(slices[0]));
 }
@@ -166,8 +170,9 @@ bool call_decode(struct slice bytes, struct call *out)
     out->retry = get_slice(&reader);
     out->user = get_slice(&reader);
     out->reply = get_slice(&reader);
-    out->time_ms = time_of_slice(get_slice(&reader));
+    out->time_ms = number_of_slice(get_slice(&reader));
     out->receipt = get_slice(&reader);
+    out->expected_bytes = number_of_slice(get_slice(&reader));
     return is_whole(&reader) && out->claims.size % CLAIM_BYTES == 0;
 }
 
@@ -250,7 +255,7 @@ void call_answer_encode(const struct call_answer *answer, struct buf *out)
 {
     const uint64_t bits = bits_of(answer);
     uint8_t whole[WHOLE_BYTES];
-    uint8_t expiry[TIME_BYTES_MAX];
+    uint8_t expiry[NUMBER_BYTES_MAX];
     bytes_set_u64(whole, answer->whole_size);
     bytes_set_u64(whole + 8, answer->whole_hash);
     const uint64_t numbers[] = {answer->outcome, bits,          answer->number,
@@ -262,7 +267,7 @@ void call_answer_encode(const struct call_answer *answer, struct buf *out)
                                    answer->slots,
                                    answer->trace,
                                    slice_of(whole, answer->whole_size == 0 ? 0 : WHOLE_BYTES),
-                                   answer->has_clock ? slice_of_time(answer->expiry_ms, expiry)
+                                   answer->has_clock ? slice_of_number(answer->expiry_ms, expiry)
                                                      : slice_of(NULL, 0)};
     put_fields(out, numbers, sizeof(numbers) / sizeof(numbers[0]), slices,
                sizeof(slices) / sizeof(slices[0]));
@@ -290,7 +295,7 @@ bool call_answer_decode(struct slice bytes, struct call_answer *out)
     out->whole_hash = bytes_get_u64(&whole);
     const struct slice expiry = get_slice(&reader);
     out->has_clock = expiry.size > 0;
-    out->expiry_ms = time_of_slice(expiry);
+    out->expiry_ms = number_of_slice(expiry);
     return is_whole(&reader);
 }
 

@@ -228,6 +228,10 @@ struct call {
     /* Only for a shard that has answered with has_clock. */
     int64_t time_ms; /* RUN, FINISH, a renewal: that of the transaction, as clock_ms; 0: none */
     struct slice receipt; /* a shared FINISH: replica/call/receipts.h. LOCK: lock_limits.h */
+
+    /* A LOCK that lends keys, from LEVEL_LIMITS_AT_LOCK on: the expected size of the effects, for
+     * replica/call/held_calls.h. It is not logged. */
+    int64_t expected_bytes;
 };
 
 void call_encode(const struct call *call, struct buf *out);

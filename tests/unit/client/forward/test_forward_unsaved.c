@@ -39,27 +39,38 @@ static void store_values(const char *create)
 }
 
 /* Each writer's number goes between the two parts of its commands. */
+static void start_writers(struct lab_node *node, const char *before, const char *after)
+{
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        char line[256];
+        lab_client_open(&writers[i], node, NULL);
+        (void)snprintf(line, sizeof(line), "%s%u %s", before, i, after);
+        (void)forward_lab_say(&writers[i], line);
+    }
+}
+
+static void end_writers(const char *reply)
+{
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        EXPECT_TEXT(lab_client_hear(&writers[i], 0), reply);
+        lab_client_deinit(&writers[i]);
+    }
+}
+
 static void expect_only_writers_wait(struct lab_node *node, const char *before, const char *after,
                                      const char *reply)
 {
     struct lab_client light;
     lab_client_open(&light, node, NULL);
-    for (uint32_t i = 0; i < WRITERS; i++) {
-        char line[128];
-        lab_client_open(&writers[i], node, NULL);
-        (void)snprintf(line, sizeof(line), "%s%u %s", before, i, after);
-        (void)forward_lab_say(&writers[i], line);
-    }
+    start_writers(node, before, after);
     for (uint32_t ms = 0; ms < 15000; ms += PROMPT_MS) {
         (void)forward_lab_say(&light, "SETRANGE c 1999 x;STRLEN c;"
-                                      "EVAL return\tredis.call('SETRANGE','c',0,'x') 1 c");
+                                      "EVAL return\tredis.call('SETRANGE','c',0,'x') 1 c;"
+                                      "EVAL return\tredis.call('SETRANGE','c',0,'y') 2 b c");
         shard_lab_run(PROMPT_MS);
-        EXPECT_TEXT(lab_client_hear(&light, 0), ":2000\r\n:2000\r\n:2000\r\n");
+        EXPECT_TEXT(lab_client_hear(&light, 0), ":2000\r\n:2000\r\n:2000\r\n:2000\r\n");
     }
-    for (uint32_t i = 0; i < WRITERS; i++) {
-        EXPECT_TEXT(lab_client_hear(&writers[i], 0), reply);
-        lab_client_deinit(&writers[i]);
-    }
+    end_writers(reply);
     lab_client_deinit(&light);
     shard_lab_close();
 }
@@ -130,4 +141,78 @@ UNIT_TEST(forward_unsaved, scripts_that_all_differ_pause_no_other_client)
         find_follower(),
         "EVAL return\tredis.call('SET',KEYS[1]..redis.call('INCR',KEYS[1]),('x'):rep(1e5))--",
         "1 {c}new", "+OK\r\n");
+}
+
+UNIT_TEST(forward_unsaved, functions_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    const struct slice load[] = {
+        SLICE_LITERAL("FUNCTION"), SLICE_LITERAL("LOAD"),
+        SLICE_LITERAL("#!lua name=l\nredis.register_function('f', function(k, a) "
+                      "return redis.call('APPEND', a[1], a[2]) end)")};
+    struct lab_client loader;
+    lab_client_open(&loader, find_follower(), NULL);
+    lab_client_send(&loader, load, 3);
+    shard_lab_run(1000);
+    EXPECT_TEXT(lab_client_hear(&loader, 0), "$1\r\nl\r\n");
+    lab_client_deinit(&loader);
+    expect_only_writers_wait(find_follower(), "FCALL f 1 {c}none {c}", "x", ":100001\r\n");
+}
+
+UNIT_TEST(forward_unsaved, sorts_that_store_large_values_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    shard_lab_expect(1, "RPUSH {c}list 0", ":1");
+    expect_only_writers_wait(find_follower(), "SORT {c}list STORE {c}new", "GET {c}*", ":1\r\n");
+}
+
+UNIT_TEST(forward_unsaved, a_busy_script_that_turns_heavy_does_not_time_out)
+{
+    store_values("'SET',k,v");
+    for (uint32_t i = 0; i < 3; i++) {
+        char reply[16];
+        (void)snprintf(reply, sizeof(reply), ":%u\r\n", i + 1);
+        start_writers(shard_lab_leader(1), APPEND_UNDECLARED "small", "x");
+        shard_lab_run(500);
+        end_writers(reply);
+    }
+    start_writers(shard_lab_leader(1), APPEND_UNDECLARED, "x");
+    shard_lab_run(PROMPT_MS);
+    struct lab_client late;
+    lab_client_open(&late, shard_lab_leader(1), NULL);
+    (void)forward_lab_say(&late, "INCR c");
+    shard_lab_run(15000);
+    EXPECT_TEXT(lab_client_hear(&late, 0), ":1\r\n");
+    lab_client_deinit(&late);
+    end_writers(":100001\r\n");
+    shard_lab_close();
+}
+
+#define APPEND_LENT "EVAL return\tredis.call('APPEND',ARGV[1],'x') "
+#define CREATE_LENT "EVAL return\tredis.call('SET',ARGV[1],('x'):rep(1e5)) "
+
+UNIT_TEST(forward_unsaved, lent_appends_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(shard_lab_leader(0), APPEND_LENT "0 {c}", "x", ":100001\r\n");
+}
+
+UNIT_TEST(forward_unsaved, lent_new_values_pause_no_other_client)
+{
+    store_values("'DEL',k");
+    expect_only_writers_wait(shard_lab_leader(0), CREATE_LENT "0 {c}", "x", "+OK\r\n");
+}
+
+UNIT_TEST(forward_unsaved, lent_appends_with_a_common_key_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(find_follower(),
+                             "EVAL return\tredis.call('APPEND',KEYS[2],'x') 2 {b}all {c}", "x",
+                             ":100001\r\n");
+}
+
+UNIT_TEST(forward_unsaved, lent_new_values_with_a_common_key_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(find_follower(), CREATE_LENT "1 {b}all {c}new", "x", "+OK\r\n");
 }
