@@ -199,13 +199,15 @@ bool forward_window_charge(const struct run *run)
     return true;
 }
 
-/* Commands that compete for a key already take turns, and must not lose their place. */
+/* Commands that compete for a key already take turns, and must not lose their place. A script
+ * with announced effects may have used its first try to escape, or to find their size. */
 static bool may_wait_after_locks(const struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
     return run_is_lent(run) && forwarding->tries.late_bytes == 0 && !run->queues &&
            run->lent.group.members_count == 0 && list_is_empty(&run->lent.group.guests) &&
-           forwarding->tries.count == 1 && !forward_item_at(forwarding, 0)->was_shown;
+           (forwarding->tries.count == 1 || run->lent.expected_bytes > 0) &&
+           !forward_item_at(forwarding, 0)->was_shown;
 }
 
 /* The window adapts to the time that its runs take, so any fixed size can stand for CPU time. */
