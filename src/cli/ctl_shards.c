@@ -253,6 +253,18 @@ bool ctl_shards_are_current(const struct ctl_shards *shards, char why[CTL_SHARD_
     return false;
 }
 
+const struct ctl_shard *ctl_shards_find_at(const struct ctl_shards *shards, const char *raft)
+{
+    for (uint32_t i = 0; i < shards->count; i++) {
+        for (uint32_t node = 0; node < shards->shards[i].nodes_count; node++) {
+            if (strcmp(shards->shards[i].nodes[node].raft, raft) == 0) {
+                return &shards->shards[i];
+            }
+        }
+    }
+    return NULL;
+}
+
 const struct ctl_shard *ctl_shards_find(const struct ctl_shards *shards, uint64_t number)
 {
     for (uint32_t i = 0; i < shards->count; i++) {

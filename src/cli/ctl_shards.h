@@ -119,6 +119,8 @@ bool ctl_shards_are_current(const struct ctl_shards *shards, char why[CTL_SHARD_
 
 /* These return NULL if there is none. */
 const struct ctl_shard *ctl_shards_find(const struct ctl_shards *shards, uint64_t number);
+/* The shard that has a node at this Raft address, or NULL. */
+const struct ctl_shard *ctl_shards_find_at(const struct ctl_shards *shards, const char *raft);
 const struct ctl_shard *ctl_shards_slot_owner(const struct ctl_shards *shards, uint32_t slot);
 const struct ctl_shard *ctl_shards_key_owner(const struct ctl_shards *shards, struct slice key);
 const struct ctl_shard_node *ctl_shard_leader(const struct ctl_shard *shard);

@@ -98,23 +98,6 @@ static enum ctl_exit check_shards(const struct job *job)
     return CTL_OK;
 }
 
-static bool find_shard_at_address(struct job *job)
-{
-    const struct ctl_shards *view = &job->link.view;
-    for (const struct ctl_shard *shard = view->shards; shard != view->shards + view->count;
-         shard++) {
-        for (uint32_t i = 0; i < shard->nodes_count; i++) {
-            if (strcmp(shard->nodes[i].raft, job->address) == 0) {
-                job->shard = shard->number;
-                job->named |= UINT64_C(1) << job->shard;
-                job->excluded |= (uint64_t)(job->goal == GOAL_DRAIN) << job->shard;
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 static enum ctl_exit reach_cluster(struct job *job)
 {
     if (ctl_options_has(job->options, CTL_OPTION_WAIT_FOR_SHARDS)) {
@@ -134,10 +117,16 @@ static enum ctl_exit reach_cluster(struct job *job)
         return shard_complain(
             "the cluster is not sharded. To add a shard, start its nodes with --shard-of");
     }
-    if (job->address != NULL && !find_shard_at_address(job)) {
-        return shard_complain(
-            "no shard has a node with the Raft address %s; quorumctl shards lists the shards",
-            job->address);
+    if (job->address != NULL) {
+        const struct ctl_shard *shard = ctl_shards_find_at(&job->link.view, job->address);
+        if (shard == NULL) {
+            return shard_complain(
+                "no shard has a node with the Raft address %s; quorumctl shards lists the shards",
+                job->address);
+        }
+        job->shard = shard->number;
+        job->named |= UINT64_C(1) << job->shard;
+        job->excluded |= (uint64_t)(job->goal == GOAL_DRAIN) << job->shard;
     }
     return check_shards(job);
 }
