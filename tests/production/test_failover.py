@@ -2,7 +2,7 @@
 
 import pytest
 
-from deployment import HOSTS, Application, deploy, members
+from deployment import DOCTOR_WITHOUT_SPEED, HOSTS, Application, deploy, members
 from lib.cluster import wait_until
 from machines import docker
 
@@ -34,7 +34,9 @@ def test_a_shard_and_a_machine_are_removed_and_added_again(build, package, shard
         assert members(operator) == [HOSTS] * 2
         operator.run(f"! ssh {HOSTS[0]} systemctl is-enabled quorum@1")
         operator.change("Add a shard on the same")
+        operator.doctor += " || quorumctl doctor | grep 'add a third voter'"
         operator.change("Remove a machine")
+        operator.doctor = DOCTOR_WITHOUT_SPEED
         operator.apply(f"quorumctl init add-machine {HOSTS[0]}")
         wait_until("all nodes vote", lambda: members(operator) == [HOSTS] * 3)
         application.await_writes()

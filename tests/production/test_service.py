@@ -109,5 +109,7 @@ def test_the_group_of_the_socket_reads_no_password(run):
     # These are the permissions of version 0.5.0.
     run(f"""chmod 2770 /etc/quorum
         install -d -m 750 -o root -g quorum /etc/quorum-deployment
-        dpkg -i quorum.deb
+        dpkg -i quorum.deb >printed
+        runuser -u ops -- test -r /etc/quorum-deployment/ca.crt
+        sed -n 's/.*To prevent that, run: //p' printed | sh -e
         {check}""")

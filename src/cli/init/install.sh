@@ -102,7 +102,7 @@ When all machines are installed, run:
     quorumctl rebalance --wait-for-shards $SHARDS_COUNT && quorumctl import $kept/keys.rdb
 
 If the node does not start, 'journalctl -u $1' names the cause. If the node needs a password, export REDISCLI_AUTH for the first step.
-If you do not need the data, leave out the lines with quorumctl. See docs/production.md."
+If you do not need the data, leave out the lines with quorumctl. See docs/install.md."
 }
 
 # Prints the data directories that no file need name: those of the service quorum if it is replaced,
@@ -154,7 +154,7 @@ check_other_nodes() {
     find_other_directories | sort -u | while read -r data; do
         case $checked: in *":$data:"*) continue ;; esac
         is_empty "$data" || fail "a node has data in $data, or cannot be shown to be empty. An empty node would replace it, so nothing was changed.
-To move the data, run 'quorumctl export FILE' while that node runs, stop it, and move its files away. After the installation, run 'quorumctl import FILE'. See docs/production.md."
+To move the data, run 'quorumctl export FILE' while that node runs, stop it, and move its files away. After the installation, run 'quorumctl import FILE'. See docs/install.md."
     done
 }
 
@@ -221,8 +221,10 @@ check_nodes() {
 # A running node reloads its certificate, and must not see half of it.
 copy_files() {
     # Clients of the Unix socket are in the group quorum, and must not read the passwords.
-    install -d -m 700 -o quorum -g quorum $target
-    find "$settings/" -maxdepth 0 -user quorum -group quorum -exec chmod go-rwx {} +
+    if [ ! -d $target ]; then
+        install -d -m 700 -o quorum -g quorum $target
+        find "$settings/" -maxdepth 0 -user quorum -group quorum -exec chmod go-rwx {} +
+    fi
     for file in "$source"/*; do
         mode=640
         [ "$file" != "$source/install.sh" ] || mode=750
