@@ -407,7 +407,7 @@ def test_retention(new_cluster, in_s3):
     fault.times = 0
 
     # The deletion is interrupted after its first request, which takes only manifests.
-    fault = archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS, skip=1)
+    fault = archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS, skip=2)  # One is for the write test.
     assert not keeps_everything()
     assert all("/sets/" in name for name in names - set(archive.names()))
     archive.verify(*own)

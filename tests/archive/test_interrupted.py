@@ -80,8 +80,8 @@ def test_an_interrupted_retention_leaves_a_sound_archive(new_cluster, in_s3):
         archiver.stop()
         assert "DAMAGED" not in archiver.log()
 
-    # Only the first request succeeds. The later ones may each have deleted any of their objects.
-    fault = archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS, skip=1)
+    # Only retention's first request succeeds. The later ones may each have deleted any of their objects.
+    fault = archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS, skip=2)  # One is for the write test.
     expire("old objects are kept for now")
     fault.times = 0
     before = objects_of(archive)
