@@ -72,7 +72,7 @@ struct archive_group {
 bool archive_check(struct archive *archive, enum store_outcome outcome);
 bool archive_fail(struct archive *archive, enum store_outcome outcome, const char *format, ...)
     PRINTF_LIKE(3, 4);
-/* what continues a sentence about the object or folder, as in "is truncated". */
+/* The argument what completes a sentence about the object or folder, as in "is truncated". */
 bool archive_damaged(struct archive *archive, const char *name, const char *what);
 bool archive_is_damaged(const struct archive *archive);
 

@@ -1,7 +1,7 @@
 /* rules.h -- applies the health rules of rule_table.h to a view of one shard.
  *
  * A node fills the view from its own INFO and its peers' reports. quorumctl fills it from the INFO
- * of every member, so that it also judges older versions. A missing field causes no finding.
+ * of every member, so that it also checks older versions. A missing field causes no finding.
  */
 #ifndef QUORUM_HEALTH_RULES_H
 #define QUORUM_HEALTH_RULES_H

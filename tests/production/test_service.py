@@ -108,8 +108,9 @@ def test_the_group_of_the_socket_reads_no_password(run):
         {check}""")
     # These are the permissions of version 0.5.0.
     run(f"""chmod 2770 /etc/quorum
-        install -d -m 750 -o root -g quorum /etc/quorum-deployment
+        chown root /etc/quorum-deployment/*
+        chmod g+r /etc/quorum-deployment/*
         dpkg -i quorum.deb >printed
-        runuser -u ops -- test -r /etc/quorum-deployment/ca.crt
+        runuser -u ops -- test -r /etc/quorum-deployment/profile
         sed -n 's/.*To prevent that, run: //p' printed | sh -e
         {check}""")

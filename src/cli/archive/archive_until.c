@@ -71,7 +71,7 @@ bool archive_backup_examine(struct archive *archive, struct archive_backup *back
     const bool is_read =
         archive_download(&tree, &backup->object, 1, ctl_scratch_path("examined", path)) &&
         (backup_time_read(path, &time) == RESULT_OK ||
-         archive_tree_damaged(&tree, &backup->object, "is no backup that this quorumctl can read"));
+         archive_tree_damaged(&tree, &backup->object, "is not a backup this quorumctl can read"));
     archive_progress_hide();
     (void)unlink(path);
     if (!has_scratch) {

@@ -100,7 +100,7 @@ static bool send_passwords(struct password_job *job, struct account *account,
     return is_set;
 }
 
-/* For a named user, all shards must confirm the change. Otherwise this node's word is enough,
+/* For a named user, all shards must confirm the change. Otherwise this node's reply is enough,
  * because other shards may not run yet during a restore. */
 static bool try_account(struct password_job *job, struct account *account)
 {
@@ -131,7 +131,7 @@ static enum ctl_exit apply_account(struct password_job *job, struct account *acc
         if (strstr(job->error, "that requirepass sets") != NULL) {
             return ctl_complain(
                 &job->target,
-                "its requirepass is another password than the file has. Install the machine's "
+                "its requirepass differs from the password in the file. Install the machine's "
                 "folder, and remove requirepass from your own options");
         }
         if (ctl_error_is_denial(job->error) || ctl_error_is(job->error, "ERR") ||

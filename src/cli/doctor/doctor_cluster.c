@@ -210,7 +210,7 @@ static void judge_memory_limits(const struct ctl_survey *survey, struct ctl_find
 
 /* ---- Certificates ---- */
 
-/* The health rules report the certificates that are not in order. */
+/* The health rules report invalid and expiring certificates. */
 static void judge_certificates(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     uint64_t least = CTL_UNKNOWN;

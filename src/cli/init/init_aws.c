@@ -16,7 +16,7 @@
 
 #define AWS_SETTINGS "aws.env"
 
-/* Files with tokens are not among these, because each machine's own are renewed. */
+/* Token files are not copied, because each machine renews its own. */
 static const struct {
     const char *variable;
     const char *copy;

@@ -111,8 +111,8 @@ static bool sign_here(const struct signing *signing, struct tls_request request,
                request.name, problem);
 }
 
-/* Takes the signed certificate from requests/, or leaves a request there and no certificate in out.
- */
+/* Reads the signed certificate from requests/. If there is none, this leaves a signing request
+ * there, and out has no certificate. */
 static bool sign_elsewhere(struct signing *signing, const char *host, struct tls_request request,
                            struct credential *out)
 {

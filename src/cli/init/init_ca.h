@@ -21,8 +21,8 @@
 /* Creates the first CA, unless there is one. */
 MUST_CHECK bool init_ca_create(const char *directory);
 
-/* Gives each machine a key and a certificate if it lacks a fitting one. renews: it replaces all
- * certificates. */
+/* Gives each machine a key and a certificate if it lacks a valid one. If renews is set, all
+ * certificates are replaced. */
 MUST_CHECK bool init_ca_certify(const char *directory, const struct init_plan *plan, bool renews);
 
 /* Step 1 of a change also trusts the CA in these files. key_path may be NULL. If chain_path is

@@ -158,7 +158,7 @@ void init_change_put_last_steps(const struct init_change *change,
     } else if (change->kind == INIT_REBUILD) {
         buf_append_format(
             out,
-            "\nNo machine has the CA's key, so you need a new CA unless your company's signs.\n");
+            "\nNo machine has the CA's key, so you need a new CA unless you use your company's.\n");
         put_next_action(change, INIT_CHANGE_CA, "", out);
     }
 }

@@ -42,7 +42,7 @@ void init_clients_put_haproxy(const struct init_plan *plan, struct buf *out)
         out,
         "global\n    user haproxy\n    group haproxy\n    log /dev/log local0 notice\n\n"
         "defaults\n    mode tcp\n    log global\n    balance leastconn\n"
-        "    option redispatch 1\n    timeout connect 2s\n"
+        "    option redispatch 1\n    option allbackups\n    timeout connect 2s\n"
         "    # Subscribers and blocked clients may be silent for a long time.\n"
         "    timeout client 24d\n    timeout server 24d\n    option tcpka\n"
         "    # A frozen machine does not close its connections, so HAProxy does.\n"
@@ -91,6 +91,6 @@ void init_clients_put_urls(const struct init_plan *plan, struct buf *out)
     }
     buf_append_format(out, "\n\n%s See docs/production.md.\n",
                       has_balancer ? "Keep the load balancer up to date with haproxy/haproxy.cfg."
-                                   : "The two URLs fail with their machine, unless you add "
+                                   : "Both URLs depend on one machine, unless you add "
                                      "--load-balancer.");
 }

@@ -270,8 +270,7 @@ const char *init_plan_check(const struct init_plan *plan)
     const char *problem = plan->shards_count == 0 ? "the plan has no shard" : NULL;
     if (plan->has_sentinel_clients && init_plan_count_shards(plan) > 1) {
         return "Sentinel clients work only with one shard; use --clients cluster, or --clients "
-               "none "
-               "with --load-balancer";
+               "none with --load-balancer";
     }
     for (uint32_t i = 0; i < plan->shards_count && problem == NULL; i++) {
         const uint32_t count = init_plan_count_members(plan, i);

@@ -105,6 +105,12 @@ static bool find_copies(struct rebuild *job, const char *copies)
                               " of a machine with shard 0; copy it as docs/secrets.md shows",
                               copies);
     }
+    for (uint32_t i = 0; is_read && job->newest != NULL && i < job->copies_count; i++) {
+        is_read = job->copies[i].revision <= job->newest->revision ||
+                  init_files_fail("%s has newer files than the machines of shard 0. Copy from more "
+                                  "of those, or leave out its copy to drop that change",
+                                  job->copies[i].host);
+    }
     return is_read && job->newest != NULL;
 }
 

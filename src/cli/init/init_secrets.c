@@ -52,7 +52,7 @@ static bool read_text(const char *directory, const char *name, struct buf *out)
            trim_secret(init_files_path(directory, name, path), out);
 }
 
-/* The two are equal after an interrupted change, and there is then no old one yet. */
+/* After an interrupted change, both files hold the same password, which does not count as old. */
 static bool read_passwords(const char *directory, enum init_secret password, struct buf *present,
                            struct buf *old)
 {
@@ -109,7 +109,7 @@ bool init_secrets_change(const char *directory, enum init_secret password, const
     return is_done;
 }
 
-/* It is not random, so that all copies of a directory from version 0.5.0 get the same. */
+/* The ID is deterministic, so all copies of a directory from version 0.5.0 get the same ID. */
 static bool write_id(const char *directory, const struct init_secrets *secrets)
 {
     char hash[ACL_PASSWORD_BYTES];

@@ -45,6 +45,11 @@ const char *init_standby_promote(struct init_plan *plan, bool are_voters_lost)
 void init_standby_put_note(const struct init_plan *plan, struct buf *out)
 {
     const uint32_t count = count_shards_with_standby(plan);
+    if (count > 0 && plan->archive[0] == '/') {
+        buf_append_format(
+            out, "Note: the archivers move with the voters, so both regions must share %s.\n",
+            plan->archive);
+    }
     if (count > 0 && count < init_plan_count_shards(plan)) {
         buf_append_format(out, "Note: some shards have no standby, so the cluster cannot fail "
                                "over. Use add-standby with --shard.\n");

@@ -84,7 +84,7 @@ static void put_shard_removal(const struct init_job *job, struct buf *out)
     put_path(job, "retire-shard.sh", out);
     buf_append_format(out,
                       " \"[$host]:\"\n        ssh -t $host \"sudo ./retire-shard.sh %u && "
-                      "rm retire-shard.sh\"\n    done\n",
+                      "rm retire-shard.sh\"\n    done\n\nContinue only if that has succeeded.",
                       shard);
 }
 

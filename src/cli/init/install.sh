@@ -128,6 +128,7 @@ check_other_nodes() {
             systemctl --quiet is-active quorum || replaces_service=no
         else
             new_ports="$new_ports $((6379 + shard)) $((8001 + shard)) $((8443 + shard)) $((9001 + shard))"
+            new_ports="$new_ports $(sed -En 's/^(plain|sentinel)-port //p' "$source/$shard.conf" | xargs)"
             new_files="$new_files $shard.conf"
         fi
     done
@@ -143,7 +144,7 @@ check_other_nodes() {
             fi
             continue
         fi
-        for used in "${file##*/}" $(option 'redis|tls-port|plain-port|port|https?|health-port'); do
+        for used in "${file##*/}" $(option 'redis|tls-port|plain-port|sentinel-port|port|https?|health-port'); do
             case "$new_ports$new_files " in *" $used "*) is_replaced=yes ;; esac
         done
         [ "$is_replaced" = yes ] || continue
@@ -220,15 +221,20 @@ check_nodes() {
 
 # A running node reloads its certificate, and must not see half of it.
 copy_files() {
-    # Clients of the Unix socket are in the group quorum, and must not read the passwords.
-    if [ ! -d $target ]; then
-        install -d -m 700 -o quorum -g quorum $target
-        find "$settings/" -maxdepth 0 -user quorum -group quorum -exec chmod go-rwx {} +
-    fi
+    # Clients of the Unix socket are in the group quorum, and must not read the passwords. Version 0.5.0
+    # allowed that, so its installations stay open until the operator closes them.
+    [ -d $target ] || find "$settings/" -maxdepth 0 -user quorum -group quorum -exec chmod go-rwx {} +
+    install -d -m 750 -g quorum $target
+    is_open=$(find $target/ -name profile -perm -g=r)
     for file in "$source"/*; do
-        mode=640
-        [ "$file" != "$source/install.sh" ] || mode=750
-        install -m $mode -g quorum "$file" $target/.new
+        case $file in
+        *.sh) owner=root mode=750 ;;
+        *.crt) owner=root mode=640 ;;
+        *.env) owner=root mode=600 ;; # Root executes these files.
+        *) owner=quorum mode=600 ;;
+        esac
+        [ -z "$is_open" ] || [ $mode != 600 ] || owner=root mode=640
+        install -m $mode -o $owner -g quorum "$file" $target/.new
         mv -f $target/.new "$target/${file##*/}"
     done
     for shard in $SHARDS; do
@@ -303,7 +309,8 @@ find_data() { # data directory, action of find...
 
 move_aside() { # data directory, tests of find...
     [ -n "$(find_data "$@")" ] || return 0
-    kept=$(mktemp -d "$1/replaced-$(date +%s).XXXXXX")
+    kept=$1/replaced-$(date +%s.%N)
+    mkdir -m 700 "$kept"
     find_data "$@" -exec mv -t "$kept" {} +
     echo "The old data is in $kept. Delete it when you no longer need it."
 }

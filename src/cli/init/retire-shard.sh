@@ -15,7 +15,7 @@ settings=/etc/quorum/$shard.conf
 
 # A node learns of its removal within seconds.
 waited=0
-while systemctl show --property=StatusText --value "quorum@$shard" | grep -q '^ready' && systemctl --quiet is-active "quorum@$shard"; do
+while systemctl --quiet is-active "quorum@$shard" && ! systemctl show --property=StatusText "quorum@$shard" | grep -q 'shard was removed'; do
     if [ $((waited += 1)) -gt 20 ]; then
         echo "retire-shard.sh: shard $shard is still in use; first run quorumctl shard drain and quorumctl shard remove" >&2
         exit 1
@@ -32,7 +32,7 @@ if [ -e "$settings" ]; then
     cd / && mkdir -p "$kept"
     find "$data/" -maxdepth 1 ! -type d -exec mv -t "$kept" {} +
     mv "$settings" "$kept"
-    echo "The files of shard $shard are in $kept, which you can delete."
+    echo "The files of shard $shard are in $kept. Delete them if 'quorumctl doctor' has no complaint."
 fi
 rm -f "$target/$shard.conf" "/etc/systemd/system/quorum@$shard.service.d/deployment.conf"
 systemctl daemon-reload

@@ -338,7 +338,8 @@ static bool take_first_try(struct session *session, const struct completion *don
 }
 
 /* A move was refused, for example because its destination stays locked. The moves after it may have
- * the same problem, so they try together. In turns, each would hold the element for a timeout. */
+ * the same problem, so they try together. If they tried one at a time, each would hold the element
+ * until its timeout. */
 static void doubt_moves(struct blocked_key *key)
 {
     for (struct list *link = key->places.next; link != &key->places; link = link->next) {

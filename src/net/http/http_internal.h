@@ -101,7 +101,7 @@ struct http_connection {
     struct buf tail;              /* and what follows it */
     struct http_request *request; /* that comes in or waits for its answer; NULL: none */
     struct buf credentials;       /* the Authorization header of its last login */
-    struct buf certified_user;    /* as which its certificate has logged in; empty: none */
+    struct buf certified_user;    /* the user that its certificate logged in; empty: none */
     bool is_certificate_checked;
     bool is_from_loopback;
     bool is_writing_value;

@@ -7,8 +7,8 @@
  *     the member has kept up with the full load.
  *
  *   - The member stores the log in time, but applying it keeps an equal CPU or disk busy. The
- * leader then rests from applying and saving, on the same conditions. An entry's size does not show
- *     that work, so the member's lag decides whether it gains.
+ *     leader then pauses applying and saving, on the same conditions. An entry's size does not
+ *     show that work, so the member's lag shows whether it is catching up.
  *
  *   - The log outgrows its budget during a snapshot transfer (log_retention.h). The leader then
  *     limits the write rate during the next transfer, and until the replay has freed most of the
