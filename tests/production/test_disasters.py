@@ -8,22 +8,30 @@ import pytest
 
 from deployment import AS_APP, DOCTOR_WITHOUT_SPEED, HOSTS, Operator, members
 from lib.cluster import wait_until
-from machines import ROOT, Machines, build_image, docker
+from machines import OPERATOR, ROOT, Machines, build_image, docker
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
+FIRST = HOSTS[:1]  # The first region is lost as a whole, so one machine stands for it.
 STANDBY = ["10.0.0.4", "10.0.0.5", "10.0.0.6"]
 
 
 def steps(operator: Operator, page: str, heading: str, block: int = 0) -> str:
     section = (ROOT / f"docs/{page}.md").read_text().split(f"# {heading}\n")[1]
     script = re.findall(r"```sh\n(.*?)```", section, re.S)[block]
+    for old, new in operator.replacements.items():
+        script = script.replace(old, new)
     numbers = " ".join(map(str, range(operator.shards)))
     return script.replace('shards="0"', f'shards="{numbers}"').replace("quorumctl doctor", "")  # await_voters runs it.
 
 
 def create(operator: Operator, hosts: list[str]) -> None:
+    def create_one(host: str) -> None:
+        operator.machines.create(host)
+        docker("exec", "-u", "ops", "-w", "/home/ops", operator.machines.name(OPERATOR), "sh", "-c",
+               f"scp build/deb/*.deb {host}: && ssh {host} sudo dpkg -i './*.deb'")
+
     with ThreadPoolExecutor() as pool:
-        list(pool.map(operator.machines.create, hosts))
+        list(pool.map(create_one, hosts))
 
 
 def await_voters(operator: Operator, hosts: list[str]) -> None:
@@ -38,14 +46,18 @@ def operator(build, package, shards) -> Iterator[Operator]:
         operator = Operator(machines, shards)
         operator.prepare(build, package)
         operator.doctor = DOCTOR_WITHOUT_SPEED
-        create(operator, HOSTS)
-        for step in ("1. Write", "2. Install", "3. Connect"):
-            operator.follow(step)
-        operator.run(f"{AS_APP} -h 10.0.0.3 MSET a 1 b 2 c 3")
         yield operator
 
 
+def install(operator: Operator, hosts: list[str], spares: list[str]) -> None:
+    create(operator, hosts + spares)
+    operator.follow("1. Write")
+    operator.follow("2. Install")
+    operator.run(f"password=$(cat deployment/secrets/app-password); {AS_APP} -h 10.0.0.1 MSET hello world a 1 b 2 c 3")
+
+
 def test_lost_keys_and_two_lost_machines(operator):
+    install(operator, HOSTS, [])
     app = f"{AS_APP} -h 10.0.0.3"
     carts = r"""cart:1 cart:2 cart:3 $'cart:"a b\n\xff'"""
     operator.run(f"for key in {carts}; do {app} SET \"$key\" apples EX 9000; done; {app} SET z last-write")
@@ -60,7 +72,7 @@ def test_lost_keys_and_two_lost_machines(operator):
         operator.machines.destroy(host)
     create(operator, HOSTS[:2])
     installation = re.findall(r"for host.*?done", (ROOT / "docs/production.md").read_text(), re.S)[0]
-    operator.run(installation.replace(" 10.0.0.3", ""))
+    operator.run("quorumctl init\n" + installation.replace(" 10.0.0.3", ""))
     operator.run(steps(operator, "recovery", "Two of three machines are lost"))
     operator.run(steps(operator, "recovery", "Rebuild from one machine"))
     await_voters(operator, HOSTS)
@@ -70,15 +82,14 @@ def test_lost_keys_and_two_lost_machines(operator):
 
 def test_failover_and_back(operator):
     machines = operator.machines
-    create(operator, STANDBY)
-    for host in STANDBY:
-        operator.run(f"scp build/deb/*.deb {host}: && ssh {host} sudo apt install -y './*.deb'")
+    operator.replacements[" ".join(HOSTS)] = FIRST[0]
+    install(operator, FIRST, STANDBY)
     operator.apply(steps(operator, "standby", "Set it up"))
-    operator.eventually(f"printf 'SET kept 1\\nWAIT 5 1000\\n' | {AS_APP} -h 10.0.0.1 | grep -x 5")
-    await_voters(operator, HOSTS)
+    operator.eventually(f"printf 'SET kept 1\\nWAIT 3 1000\\n' | {AS_APP} -h 10.0.0.1 | grep -x 3")
+    await_voters(operator, FIRST)
 
-    operator.run(f"{AS_APP} -h 10.0.0.2 -r -1 -i 0.01 MSET a 1 b 2 c 3 >load.log 2>&1 & load=$!")
-    for host in HOSTS:
+    operator.run(f"{AS_APP} -h 10.0.0.1 -r -1 -i 0.01 MSET a 1 b 2 c 3 >load.log 2>&1 & load=$!")
+    for host in FIRST:
         docker("network", "disconnect", machines.network, machines.name(host))
     operator.run("kill $load || true")
     assert operator.run(steps(operator, "standby", "Fail over")).count("raft.db: node") == 3 * operator.shards
@@ -88,13 +99,13 @@ def test_failover_and_back(operator):
     operator.expect_data(STANDBY[1])
     assert operator.run(f"{AS_APP} -h {STANDBY[2]} INCR kept") == "2\n"
 
-    for host in HOSTS:
+    for host in FIRST:
         docker("network", "connect", "--ip", host, machines.network, machines.name(host))
     operator.apply(steps(operator, "standby", "Go back"))
     await_voters(operator, STANDBY)
     operator.run(f"(until [ -e stop ]; do {AS_APP} -h 10.0.0.5 -r 20 -i 0.05 INCR count || true; done; rm stop) >load.log 2>&1 &")
     operator.apply(steps(operator, "standby", "Go back", 1))
-    await_voters(operator, HOSTS)
+    await_voters(operator, FIRST)
     replies = operator.run("touch stop; while [ -e stop ]; do sleep 0.1; done; cat load.log").splitlines()
     assert replies == [str(count + 1) for count in range(len(replies))]
     assert operator.run(f"{AS_APP} -h 10.0.0.1 MGET kept count").split() == ["2", replies[-1]]
