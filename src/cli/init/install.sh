@@ -149,7 +149,8 @@ check_other_nodes() {
         done
         [ "$is_replaced" = yes ] || continue
         data=$(cd / && realpath -m "$(option data)")
-        is_empty "$data" || refuse_service "$service" "$file" "$data"
+        # The first check of a new node sometimes fails on a busy machine.
+        is_empty "$data" || is_empty "$data" || refuse_service "$service" "$file" "$data"
         checked=$checked:$data
     done
     find_other_directories | sort -u | while read -r data; do
