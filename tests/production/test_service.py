@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from machines import build_image, docker, lone_machine
-from test_production import package  # noqa: F401
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800), pytest.mark.one_topology(1, "every shard has the same unit")]
 HELPERS = """
