@@ -120,7 +120,7 @@ groups:
           description: Run quorumctl status, which names the nodes and the remedy.
       - alert: QuorumNeedsAttention
         expr: >-
-          quorum_health_findings{rule=~"not_ready|maxmemory_too_high|disk_short|options_differ"} > 0
+          quorum_health_findings{rule=~"not_ready|maxmemory_too_high|disk_short|options_differ|roles_differ"} > 0
           or quorum_health_findings{rule=~"certificate_early|certificate_rejected|shard_removed"} > 0
         for: 15m
         labels:

@@ -226,28 +226,43 @@ bool health_if_not_ready(struct health_check *check)
 
 /* ---- What the deployment should have ---- */
 
-static bool has_member(const struct health_view *view, struct slice id)
+static const char *find_role(const struct health_view *view, struct slice id)
 {
     for (int i = 0; i < view->members_count; i++) {
         if (slice_equals(id, slice_of_string(view->members[i].id))) {
-            return strcmp(view->members[i].role, "none") != 0;
+            return view->members[i].role;
         }
     }
-    return false;
+    return "none";
+}
+
+/* Lists the expected members that have a role. Returns whether a voter follows one of them. */
+static bool list_expected(struct health_check *check, const char *wanted)
+{
+    char ids[LIMIT_MEMBERS * LIMIT_NODE_NAME_BYTES];
+    bool precedes_voter = false;
+    (void)info_text_value(check->info, "expected_members", ids, sizeof(ids));
+    for (const char *at = ids; *at != '\0'; at += strspn(at, ",")) {
+        const struct slice id = slice_of(at, strcspn(at, ","));
+        const char *role = find_role(check->view, id);
+        if (strcmp(role, wanted) == 0) {
+            add_to_list(&check->values[0], id);
+        }
+        precedes_voter |= strcmp(role, "voter") == 0 && buf_size(&check->values[0]) > 0;
+        at += id.size;
+    }
+    return precedes_voter;
 }
 
 bool health_if_member_missing(struct health_check *check)
 {
-    char ids[LIMIT_MEMBERS * LIMIT_NODE_NAME_BYTES];
-    (void)info_text_value(check->info, "expected_members", ids, sizeof(ids));
-    for (const char *at = ids; *at != '\0'; at += strspn(at, ",")) {
-        const struct slice id = slice_of(at, strcspn(at, ","));
-        if (!has_member(check->view, id)) {
-            add_to_list(&check->values[0], id);
-        }
-        at += id.size;
-    }
+    (void)list_expected(check, "none");
     return check->view->has_majority && buf_size(&check->values[0]) > 0;
+}
+
+bool health_if_roles_differ(struct health_check *check)
+{
+    return list_expected(check, "learner");
 }
 
 bool health_if_shard_missing(struct health_check *check)

@@ -58,8 +58,14 @@ RULE(not_ready, WARNING, LAG, MEMBER, "{node} is not ready: {1}", "",
 /* ---- What the deployment should have ---- */
 RULE(member_missing, PROBLEM, GENERAL, SHARD, "expected nodes are not members: {1}",
      "start them (install.sh in a deployment), and check their logs; if they were removed on "
-     "purpose, update expected-members (quorumctl init remove-machine)",
+     "purpose, update expected-members (quorumctl init remove-machine); if they are a standby and "
+     "the voters have lost their data, fail over (docs/standby.md)",
      .alert = "QuorumDeploymentIncomplete")
+RULE(roles_differ, WARNING, GENERAL, SHARD,
+     "expected-members lists the voters first, but the learners are {1}",
+     "finish the switch-over with quorumctl promote and demote, or go back with quorumctl init "
+     "switch-over",
+     .alert = "QuorumNeedsAttention")
 RULE(shard_missing, PROBLEM, GENERAL, CLUSTER,
      "the cluster has {1} of {expected_shards} expected shards",
      "start all nodes of the other shards (install.sh in a deployment), and check their logs; if a "

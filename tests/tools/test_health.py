@@ -104,7 +104,7 @@ def test_each_rule_has_a_test_and_an_alert():
 
 @one_shard
 @pytest.mark.long
-@causes("one_voter", "member_missing", "no_tolerance", "tolerance", "member_down", "no_leader")
+@causes("one_voter", "member_missing", "no_tolerance", "tolerance", "member_down", "no_leader", "roles_differ")
 def test_members(new_cluster, health):
     cluster = new_cluster(1, ["--expected-members=node-1,node-2,node-3"])
     [first] = cluster.nodes
@@ -116,6 +116,10 @@ def test_members(new_cluster, health):
     [third] = cluster.start([cluster.prepare_member()])
     health.shows(first, "tolerance", "one failure")
     health.clears(first, "one_voter", "member_missing", "no_tolerance")
+    eventually("it is demoted", lambda: cluster.control("demote", "node-2").returncode == 0)
+    health.shows(first, "roles_differ", "learners are node-2; .*quorumctl promote")
+    eventually("it is promoted", lambda: cluster.control("promote", "node-2").returncode == 0)
+    health.clears(first, "roles_differ", "no_tolerance")
     third.kill()
     second.kill()
     health.shows(first, "no_leader", "start the nodes that are down")

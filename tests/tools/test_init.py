@@ -2,6 +2,7 @@
 
 import json
 import random
+import shutil
 import ssl
 import subprocess
 from contextlib import ExitStack, contextmanager
@@ -187,3 +188,16 @@ def test_standby_machines_vote_only_after_a_change_of_roles(build, tmp_path):
     init(build, tmp_path, "fail-over")
     assert membership("a") == ["peers a=a:9002,b=b:9002"]
     assert "s:6379" not in (tmp_path / "profile").read_text()
+
+
+@only_files
+def test_an_old_copy_stays_older_than_a_change_of_secrets(build, tmp_path):
+    def revision(name: str) -> int:
+        return int((tmp_path / name / f"machines/{HOSTS[0]}/machine.env").read_text().split("REVISION=")[1].split()[0])
+
+    init(build, tmp_path / "new", *HOSTS)
+    shutil.copytree(tmp_path / "new", tmp_path / "old")
+    init(build, tmp_path / "new", "change-ca")
+    for _ in range(2):
+        init(build, tmp_path / "old")
+    assert revision("old") < revision("new")

@@ -72,7 +72,7 @@ def test_a_removed_shard_stays_away_until_its_number_is_used_again(build, tmp_pa
     assert shards() == ["0", "2"]
     before = contents(tmp_path, "**/*")
     for line in ("remove-shard 0", "remove-shard 1", "remove-shard 3", "remove-shard", "add-machine e --shard 1",
-                 "--clients sentinel", "--clients redis", "--load-balancer lb:6379", "--load-balancer a,,b"):
+                 "--clients sentinel", "--clients redis", "--load-balancer lb:6379", "--load-balancer a,,b", "--load-balancer 10.0.0.4"):
         assert quorumctl(build, "init", "--to", tmp_path, *line.split()).returncode == 2, line
     assert contents(tmp_path, "**/*") == before
     init(build, tmp_path, "add-shard", "--shards", 2)

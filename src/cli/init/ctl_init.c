@@ -303,7 +303,11 @@ static bool write_all(struct init_job *job)
     bool is_done = init_secrets_load(job->directory, plan, job->is_new, &job->secrets) &&
                    init_change_run(&job->change, plan, job->action == INIT_RENEW) &&
                    init_secrets_publish(job->directory, &job->secrets);
-    job->plan.revision++;
+    /* Ordinary runs in an old copy of the directory must not overtake a change of secrets. */
+    enum { SECRETS_STEP = 1000000 };
+    const bool keeps_secrets =
+        job->change.kind == INIT_NO_CHANGE || job->change.kind == INIT_REBUILD;
+    job->plan.revision += keeps_secrets ? 1 : SECRETS_STEP;
     init_plan_write(plan, &text);
     is_done = is_done && init_folders_write(job->directory, plan, &job->secrets) &&
               init_rebuild_prepare(job->directory, plan) &&

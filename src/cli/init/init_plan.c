@@ -256,6 +256,11 @@ static const char *check_machine(const struct init_plan *plan, const struct init
         return "other machines cannot reach localhost; give each machine's own address, or use "
                "'make cluster' for a cluster on one machine";
     }
+    for (struct slice names = slice_of_string(plan->balancer); names.size > 0;) {
+        if (slice_is_word(init_take_item(&names), host)) {
+            return "the load balancer uses the nodes' ports, so give it a machine of its own";
+        }
+    }
     if (plan->memory_bytes != 0 && plan->memory_bytes < nodes * NODE_MB_MIN * MB) {
         return "the memory must leave 128mb or more for each node of a machine; raise it with "
                "--memory";

@@ -2,7 +2,7 @@
  *
  * The file "plan" keeps it, in the syntax of quorum.conf:
  *
- *     revision NUMBER          counts the runs of init, so that install.sh notices an old folder
+ *     revision NUMBER          grows with each run, so that install.sh notices an old folder
  *     memory BYTES             of each machine
  *     archive LOCATION
  *     load-balancer NAME,...

@@ -68,4 +68,6 @@ void init_standby_put_switch(const struct init_plan *plan, struct buf *out)
                               init_plan_member(plan, shard, 0)->host, INIT_REDIS_PORT + shard);
         }
     }
+    buf_append_format(out, "\nIf one of these fails, correct the cause and repeat it, or run "
+                           "switch-over again to go back.");
 }

@@ -204,7 +204,7 @@ check_machine() {
     if [ "$REVISION" -lt "${installed:-0}" ]; then
         fail "this folder is older than the installed one, and could bring back old passwords. Use the newest; if that is lost, delete $target/machine.env first"
     fi
-    [ -e "$source/node.crt" ] || fail "this folder has no certificate; 'quorumctl init' issues one, or prints what it needs"
+    [ -e "$source/node.crt" ] || [ -e $target/node.crt ] || fail "this folder has no certificate; 'quorumctl init' issues one, or prints what it needs"
 }
 
 check_nodes() {
