@@ -147,6 +147,7 @@ def test_two_machines_are_replaced(new_cluster, shards, health):
     for node in lost:
         node.kill()
         shutil.rmtree(node.data)
+    wait_until("no leader can refill them", lambda: survivor.info()["raft_role"] != "leader")
     for node in lost:
         node.start()
     for node in (survivor, lost[0]):
