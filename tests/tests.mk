@@ -9,7 +9,7 @@
 # Files that several programs link are not grouped.
 GROUPED += $(shell find $(wildcard tests/unit tests/integration) -name 'test_*.c' | LC_ALL=C sort) \
            $(sort $(wildcard tests/sim/sim_*.c))
-APART   += %/sim_client.c %/sim_liveness.c %/sim_route.c %/test_listed.c %/shard_owners.c
+APART   += %/sim_client.c %/sim_liveness.c %/sim_route.c %/sim_store.c %/test_listed.c %/shard_owners.c
 # tidy.sh reads the simulator's objects, and needs a separate object for each of these files.
 ifeq ($(MODE),sim)
 APART   += src/client/% $(shell sed -n 's|^[a-z]*\(/[a-z_]*\) .*|%\1.c|p' tests/tidy/library_calls.txt)
@@ -102,6 +102,7 @@ WITH_client   := $(WITH_replica) $(addprefix tests/unit/replica/,shard_lab.c sna
 WITH_cli      := $(addprefix tests/unit/storage/,fixture.c call_faults.c state/state_fixture.c) \
                  tests/unit/replica/replay/made_log.c
 WITH_command  := tests/unit/kv/keyspace/snapshot_store.c $(wildcard tests/sim/lab_search*.c)
+WITH_archive  := tests/sim/sim_store.c
 WITH_server   := tests/lib/port.c
 LDLIBS_manual := $(LDLIBS_cli)
 UNIT_replica  := $(LAYERS_client)

@@ -57,9 +57,10 @@ static bool move_cut(struct choosing *choosing, struct archive_log *log, uint64_
         }
     }
     const struct archive_point *after = &choosing->after;
-    const bool is_short = step == ARCHIVE_LOG_END &&
-                          (log->index < part.end || (after->number != 0 && !after->is_lost &&
-                                                     log->index < after->parts[0].end));
+    const bool is_short =
+        step == ARCHIVE_LOG_END && (log->index < archive_part_stored(&part).end ||
+                                    (after->number != 0 && !after->is_lost &&
+                                     log->index < archive_part_stored(&after->parts[0]).end));
     if (step == ARCHIVE_LOG_FAILED || is_short) {
         return false;
     }
@@ -69,6 +70,11 @@ static bool move_cut(struct choosing *choosing, struct archive_log *log, uint64_
                             "; choose an archived entry, or omit --until",
                             part.cut, index);
     }
+    /* While the other shards are absent, a point of one shard may be idle, and lack its mark. */
+    if (log->index == point->parts[0].cut) {
+        return true;
+    }
+    part.idle_from = 0;
     part.mark_checksum = part.cut == point->parts[0].cut ? part.mark_checksum : 0;
     part.end = log->index;
     point->parts[0] = part;
@@ -317,6 +323,38 @@ static bool search_index(struct choosing *choosing, uint64_t index, uint64_t mar
             search_index(choosing, found->parts[0].cut, mark));
 }
 
+/* Points leave out a shard without slots while it is absent, which misleads search_index. If that
+ * has ended beside a point without the group, this reads the points in order. Later damage does not
+ * prevent the restore of a point that has the group. */
+static bool search_past_absences(struct choosing *choosing, uint64_t index)
+{
+    const struct archive_group *group = &choosing->group;
+    const struct archive_point *found = &choosing->out->chosen.point;
+    const bool has_group = archive_point_group_part(found, group) != NULL;
+    if (group->number == SHARD_FIRST ||
+        (has_group && (choosing->after.number == 0 ||
+                       archive_point_group_part(&choosing->after, group) != NULL))) {
+        return true;
+    }
+    struct archive_points points;
+    int64_t key_ms = 0;
+    archive_points_begin(&points, choosing->archive,
+                         has_group ? found->time_ms : choosing->kept_from_ms);
+    while (archive_points_next(&points)) {
+        const struct archive_part *part = archive_point_part(&points.current, group->number);
+        const bool is_own = part != NULL && shard_id_equals(&part->group.id, &group->id);
+        if (is_own ? part->cut > index : part != NULL && key_ms != 0) {
+            break;
+        }
+        key_ms = is_own ? points.current.time_ms : key_ms;
+    }
+    archive_points_close(&points);
+    if (points.has_failed) {
+        return has_group && archive_is_damaged(choosing->archive);
+    }
+    return key_ms == 0 || find_point(choosing, key_ms);
+}
+
 /* Completes choosing->group, and finds the mark for search_index. */
 static bool find_group(struct choosing *choosing, uint64_t *mark)
 {
@@ -362,7 +400,8 @@ static bool choose_index(struct choosing *choosing)
     const struct archive_point *point = &choosing->out->chosen.point;
     const uint64_t index = choosing->request->index;
     uint64_t mark;
-    if (!find_group(choosing, &mark) || !search_index(choosing, index, mark)) {
+    if (!find_group(choosing, &mark) || !search_index(choosing, index, mark) ||
+        !search_past_absences(choosing, index)) {
         return false;
     }
     const struct archive_part *newest =

@@ -12,11 +12,14 @@ struct archive_leg archive_leg_of(const struct timed_point *point, const struct 
     if (later != NULL) {
         leg.step_ms = timed_point_step(point, later);
         leg.has_election = timed_point_has_election(point, later);
+        leg.is_one_log = point->point.count == 1;
         leg.is_skewed = timed_point_is_skewed(point, later);
     }
     leg.span_ms = later != NULL && leg.step_ms != 0
                       ? later->marks[0].stamp_ms - point->marks[0].stamp_ms
                       : leg.to_ms - leg.from_ms;
+    /* The first point keeps its own time, even if the step came in the same millisecond. */
+    leg.span_ms += leg.step_ms != 0 && leg.span_ms == 0;
     return leg;
 }
 
@@ -42,7 +45,9 @@ static bool revise_hit(struct leg_search *search, int64_t step_ms)
     /* log_time_is_skipped_at_start changes its answer only at these two times. */
     (void)is_below(search, from_ms + hit->outage_ms + step_ms + 1);
     (void)is_below(search, from_ms - step_ms);
-    if (!log_time_is_skipped_at_start(hit->elapsed_ms, hit->outage_ms, step_ms)) {
+    /* The clock has shown the point's own time. */
+    if (is_below(search, from_ms + 1) ||
+        !log_time_is_skipped_at_start(hit->elapsed_ms, hit->outage_ms, step_ms)) {
         return false;
     }
     search->skip_ms = -step_ms;
@@ -80,6 +85,7 @@ struct leg_outcome leg_search_take(struct leg_search *search, const struct archi
         hit.elapsed_ms = search->until_ms - (is_before ? leg->from_ms : leg->to_ms - leg->span_ms);
         hit.outage_ms = leg->has_election ? leg->span_ms : 0;
         search->is_skewed |= leg->is_skewed;
+        search->repeats_in_leg |= is_before && is_after && leg->is_one_log && leg->step_ms < 0;
     } else if (lags_at_time(search, leg)) {
         search->is_skewed = true;
     } else {

@@ -22,6 +22,7 @@ struct archive_leg {
     int64_t span_ms; /* how long it really took */
     int64_t step_ms;
     bool has_election;
+    bool is_one_log; /* a restore can end at any entry within it */
     bool is_skewed;
 };
 
@@ -37,11 +38,12 @@ struct leg_search {
         int64_t outage_ms;  /* the leg's span, if it has an election; otherwise 0 */
     } hits[LOG_SEARCH_HITS];
     uint32_t count;
-    bool is_skewed;  /* at a hit */
-    int64_t skip_ms; /* how far a clock was set forward over the time; 0: none was */
-    int64_t same_ms; /* the results hold for this long from until_ms on; 0: for ever */
-    bool has_hit;    /* since the last step */
-    bool may_repeat; /* a clock was set back after it had shown the time */
+    bool is_skewed;      /* at a hit */
+    bool repeats_in_leg; /* the log of one hit may have the time twice */
+    int64_t skip_ms;     /* how far a clock was set forward over the time; 0: none was */
+    int64_t same_ms;     /* the results hold for this long from until_ms on; 0: for ever */
+    bool has_hit;        /* since the last step */
+    bool may_repeat;     /* a clock was set back after it had shown the time */
 };
 
 /* What a leg has changed in a search, in this order. */

@@ -29,6 +29,20 @@ void archive_segment_put_head(const struct archive *archive, const struct archiv
     bytes_put_u64(out, span->previous_checksum);
 }
 
+bool archive_segment_put(const struct archive_tree *tree, const struct archive_group *group,
+                         const struct archive_span *span, struct slice entries,
+                         struct archive_object *out)
+{
+    struct buf bytes = {0};
+    archive_segment_put_head(tree->archive, group, span, &bytes);
+    buf_append_slice(&bytes, entries);
+    bytes_put_u64(&bytes, span->last_checksum);
+    *out = (struct archive_object){.key = span->last, .detail = span->first};
+    const bool is_put = archive_tree_put(tree, out, buf_slice(&bytes));
+    buf_deinit(&bytes);
+    return is_put;
+}
+
 void archive_entry_set(struct archive_entry *out, const struct entry_run_head *head,
                        struct slice payload)
 {

@@ -29,6 +29,12 @@ struct archive_span {
 void archive_segment_put_head(const struct archive *archive, const struct archive_group *group,
                               const struct archive_span *span, struct buf *out);
 
+/* Uploads a segment with these entries, and describes it in out. */
+MUST_CHECK bool archive_segment_put(const struct archive_tree *tree,
+                                    const struct archive_group *group,
+                                    const struct archive_span *span, struct slice entries,
+                                    struct archive_object *out);
+
 /* An entry that borrows its payload. It must not be copied. */
 struct archive_entry {
     struct raft_entry entry;

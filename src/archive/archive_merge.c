@@ -29,6 +29,7 @@ struct merging {
     uint32_t first;
     uint32_t length;
     struct archive_span span;
+    uint64_t last_point;
     struct buf body;
 };
 
@@ -47,20 +48,6 @@ static bool load(const struct merging *merging, const struct archive_object *obj
             : archive_points_load(&merging->tree, object, &segment->bytes, &segment->entries);
     out->object = is_loaded ? *object : (struct archive_object){.key = 0};
     return is_loaded;
-}
-
-static bool put_segment(const struct archive_tree *tree, const struct archive_group *group,
-                        const struct archive_span *span, struct slice entries,
-                        struct archive_object *out)
-{
-    struct buf bytes = {0};
-    archive_segment_put_head(tree->archive, group, span, &bytes);
-    buf_append_slice(&bytes, entries);
-    bytes_put_u64(&bytes, span->last_checksum);
-    *out = (struct archive_object){.key = span->last, .detail = span->first};
-    const bool is_put = archive_tree_put(tree, out, buf_slice(&bytes));
-    buf_deinit(&bytes);
-    return is_put;
 }
 
 /* ---- What an interrupted merge has left ---- */
@@ -118,8 +105,8 @@ static bool delete_parts(struct merging *merging, uint32_t at)
 static bool put_run(struct merging *merging, struct archive_object *out)
 {
     if (merging->group != NULL) {
-        return put_segment(&merging->tree, merging->group, &merging->span,
-                           buf_slice(&merging->body), out);
+        return archive_segment_put(&merging->tree, merging->group, &merging->span,
+                                   buf_slice(&merging->body), out);
     }
     struct buf bytes = {0};
     archive_put_header(merging->tree.archive, ARCHIVE_POINTS_KIND, &bytes);
@@ -169,7 +156,13 @@ static bool join(struct merging *merging, uint32_t at)
     if (!load(merging, &merging->objects[at], &merging->part)) {
         return archive_is_damaged(merging->tree.archive) && end_run(merging);
     }
-    if (!continues_run(merging) && !end_run(merging)) {
+    /* The result of an interrupted merge may have the points between two manifests. */
+    const uint64_t last_point = merging->last_point;
+    uint64_t previous = 0;
+    if (merging->group == NULL) {
+        archive_points_read_ends(merging->part.segment.entries, &previous, &merging->last_point);
+    }
+    if ((previous != last_point || !continues_run(merging)) && !end_run(merging)) {
         return false;
     }
     if (body_of(&merging->part).size > MERGED_BYTES) {
@@ -240,6 +233,21 @@ bool archive_merge(struct archive *archive, const struct archive_group *group, u
     return is_done;
 }
 
+bool archive_merge_between(struct archive *archive, const struct archive_point *merged,
+                           const struct archive_point *point)
+{
+    bool is_done =
+        archive_merge(archive, NULL, (uint64_t)merged->time_ms, (uint64_t)point->time_ms);
+    for (uint32_t i = 0; i < point->count && is_done; i++) {
+        const struct archive_part *part = &point->parts[i];
+        const struct archive_part *before = archive_point_group_part(merged, &part->group);
+        const uint64_t from = before == NULL ? 0 : archive_part_stored(before).cut;
+        const uint64_t to = archive_part_stored(part).cut;
+        is_done = from >= to || archive_merge(archive, &part->group, from, to);
+    }
+    return is_done;
+}
+
 /* ---- Trimming ---- */
 
 static bool put_rest(const struct archive_tree *tree, const struct archive_group *group,
@@ -252,7 +260,7 @@ static bool put_rest(const struct archive_tree *tree, const struct archive_group
     struct archive_span span = segment->span;
     span.first = index + 1;
     span.previous_checksum = 0;
-    is_put = is_put && put_segment(tree, group, &span, body_of(&loaded), &loaded.object) &&
+    is_put = is_put && archive_segment_put(tree, group, &span, body_of(&loaded), &loaded.object) &&
              archive_segment_load(tree->archive, group, &loaded.object, segment);
     buf_deinit(&segment->bytes);
     return is_put;

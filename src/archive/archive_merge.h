@@ -29,6 +29,10 @@ int64_t archive_merge_last_key(const struct archive_point *newest);
 MUST_CHECK bool archive_merge(struct archive *archive, const struct archive_group *group,
                               uint64_t after_key, uint64_t last_key);
 
+/* Merges the points and their logs from one point, which may be zeroed, up to a later one. */
+MUST_CHECK bool archive_merge_between(struct archive *archive, const struct archive_point *merged,
+                                      const struct archive_point *point);
+
 /* Removes the entries up to the index from the segments that have it, unless the log ends there. */
 MUST_CHECK bool archive_log_trim(struct archive *archive, const struct archive_group *group,
                                  uint64_t index);

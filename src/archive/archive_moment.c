@@ -353,7 +353,8 @@ static bool resolve(struct search *search, const struct hit *hit)
             archive_entry_name(&hit->before.point.parts[0].group, moment->index, moment->newest),
             entries.hits[i].time_ms);
     }
-    if (entries.count == 0 && entries.skip.index != 0) {
+    if (entries.count == 0 && entries.skip.index != 0 &&
+        moment->until_ms != hit->before.point.clock_ms) {
         search->skip = *hit;
         search->legs.skip_ms = timed_point_step(&hit->before, &hit->after);
     } else if (entries.count == 0) {

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "wire/shard/shard_mark.h"
 
 enum { KIND = ARCHIVE_POINTS_KIND };
@@ -59,6 +60,41 @@ bool archive_mark_read(const struct raft_entry *entry, struct archive_mark *out)
     return true;
 }
 
+/* ---- Invariants ---- */
+
+/* Sums of a few such times cannot overflow. */
+static bool is_valid_time(int64_t ms)
+{
+    return ms > INT64_MIN / 16 && ms < INT64_MAX / 16;
+}
+
+static bool has_valid_times(const struct archive_mark *mark)
+{
+    return is_valid_time(mark->time_ms) && is_valid_time(mark->time.stamp_ms) &&
+           is_valid_time(mark->time.offset_ms);
+}
+
+static bool is_valid_part(const struct archive_part *part)
+{
+    const uint64_t stored = archive_part_stored(part).cut;
+    return part->group.number < LIMIT_SHARDS && part->snapshot <= stored && stored <= part->cut &&
+           part->cut < part->end && has_valid_times(&part->mark);
+}
+
+bool archive_point_is_valid(const struct archive_point *point)
+{
+    bool is_valid =
+        point->number > point->previous && point->time_ms > 0 && is_valid_time(point->time_ms) &&
+        point->gap_ms >= 0 && point->gap_ms <= point->time_ms && point->stepped_ms >= 0 &&
+        point->stepped_ms <= point->time_ms && point->count > 0 && point->count <= LIMIT_SHARDS;
+    for (uint32_t i = 0; is_valid && i < point->count; i++) {
+        const struct archive_part *part = &point->parts[i];
+        is_valid = is_valid_part(part) && (i == 0 ? part->group.number == SHARD_FIRST
+                                                  : part->group.number > part[-1].group.number);
+    }
+    return is_valid;
+}
+
 /* ---- Bytes ---- */
 
 static void encode_mark(const struct archive_mark *mark, struct buf *out)
@@ -82,7 +118,8 @@ static void decode_mark(struct bytes_reader *reader, struct archive_mark *out)
     const uint64_t bits = bytes_get_varint(reader);
     out->has_lead = (bits & 1) != 0;
     out->basis = bits >> 1;
-    out->time.lead_ms = out->has_lead ? out->time_ms - log_time_now(&out->time) : 0;
+    out->time.lead_ms =
+        out->has_lead && has_valid_times(out) ? out->time_ms - log_time_now(&out->time) : 0;
 }
 
 static void encode(const struct archive_point *point, struct buf *out)
@@ -123,7 +160,6 @@ static bool decode(struct bytes_reader *reader, struct archive_point *out)
     out->is_lost = bytes_get_varint(reader) != 0;
     out->set = bytes_get_varint(reader);
     out->stepped_ms = has_marks ? (int64_t)bytes_get_varint(reader) : 0;
-    reader->bad |= out->stepped_ms > out->time_ms;
     out->count = shard_number_decode(reader, LIMIT_SHARDS + 1);
     for (struct archive_part *part = out->parts; part < out->parts + out->count; part++) {
         *part = (struct archive_part){.idle_from = 0};
@@ -137,11 +173,8 @@ static bool decode(struct bytes_reader *reader, struct archive_point *out)
             part->idle_from = bytes_get_varint(reader);
             decode_mark(reader, &part->mark);
         }
-        reader->bad |= part->idle_from != 0 &&
-                       (part->idle_from < part->snapshot || part->idle_from > part->cut);
-        reader->bad |= part->snapshot > part->cut || part->cut >= part->end;
     }
-    return !reader->bad && out->number > out->previous && out->count > 0 && out->time_ms > 0;
+    return !reader->bad && archive_point_is_valid(out);
 }
 
 static bool put(struct archive_tree tree, struct archive_object object,
@@ -150,6 +183,9 @@ static bool put(struct archive_tree tree, struct archive_object object,
     struct buf bytes = {0};
     archive_put_header(tree.archive, KIND, &bytes);
     for (uint32_t i = 0; i < count; i++) {
+        ASSERT(archive_point_is_valid(&points[i]));
+        ASSERT(i == 0 || (points[i].previous == points[i - 1].number &&
+                          points[i].time_ms > points[i - 1].time_ms));
         encode(&points[i], &bytes);
     }
     bool is_put = archive_tree_put(&tree, &object, buf_slice(&bytes));
@@ -223,6 +259,16 @@ bool archive_points_load(const struct archive_tree *tree, const struct archive_o
     }
     return (is_valid && (uint64_t)point.time_ms == object->key) ||
            archive_tree_damaged(tree, object, "has other points than its name says");
+}
+
+void archive_points_read_ends(struct bytes_reader reader, uint64_t *previous, uint64_t *last)
+{
+    struct archive_point point;
+    *previous = *last = 0;
+    while (bytes_left(&reader) > 0 && decode(&reader, &point)) {
+        *previous = *last == 0 ? point.previous : *previous;
+        *last = point.number;
+    }
 }
 
 static bool load_manifest(struct archive_points *points)

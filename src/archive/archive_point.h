@@ -67,6 +67,10 @@ struct archive_point {
     int64_t skew_ms; /* between the clocks of its shards, as the archiver measured it; not stored */
 };
 
+/* Whether its numbers, times, shards and indexes are in order. Writing a point asserts this, and
+ * reading reports a point without it as damage. */
+bool archive_point_is_valid(const struct archive_point *point);
+
 /* NULL: the point does not have that shard. */
 const struct archive_part *archive_point_part(const struct archive_point *point, uint32_t number);
 /* NULL: the point does not have that Raft group. */
@@ -89,6 +93,9 @@ MUST_CHECK bool archive_set_find_oldest(struct archive *archive, struct archive_
 MUST_CHECK bool archive_points_load(const struct archive_tree *tree,
                                     const struct archive_object *object, struct buf *bytes,
                                     struct bytes_reader *reader);
+
+/* Reads a loaded manifest's last number, and the number of the point before its first. */
+void archive_points_read_ends(struct bytes_reader reader, uint64_t *previous, uint64_t *last);
 
 /* ---- Reading points in order ---- */
 

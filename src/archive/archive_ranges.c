@@ -210,7 +210,9 @@ static const char *find_ambiguity(const struct printing *printing, const struct 
     if (search->count == 0) {
         return search->skip_ms == 0 ? NULL : "the clock skipped these times";
     }
-    return search->count == 1 ? NULL : "the clock showed these times more than once";
+    return search->count == 1 && !search->repeats_in_leg
+               ? NULL
+               : "the clock showed these times more than once";
 }
 
 static void print_ambiguities(const struct printing *printing, const struct archive_leg *end,
@@ -331,4 +333,22 @@ bool archive_ranges_print(const struct archive_ranges *ranges)
     mem_free(printing.stretches);
     mem_free(printing.listed);
     return printing.listed_count > 0;
+}
+
+bool archive_ranges_find_bounds(struct archive_ranges *ranges)
+{
+    const struct archive_tree sets = archive_tree_of(ranges->archive, ARCHIVE_SETS, NULL);
+    const struct archive_tree points = archive_tree_of(ranges->archive, ARCHIVE_POINTS, NULL);
+    struct archive_cursor cursor;
+    struct archive_object object = {.key = 0};
+    archive_cursor_begin(&cursor, &sets, 0);
+    while (archive_cursor_next(&cursor, &object)) {
+        ranges->newest_set_ms = (int64_t)object.detail;
+        ranges->kept_from_ms =
+            ranges->kept_from_ms == 0 ? ranges->newest_set_ms : ranges->kept_from_ms;
+    }
+    const bool is_listed =
+        !cursor.has_failed && archive_tree_find_last(&points, UINT64_MAX, &object);
+    ranges->newest_ms = (int64_t)object.key;
+    return is_listed;
 }

@@ -19,6 +19,8 @@ struct archive_ranges {
     void *context;
 };
 
+/* Sets the three keys, which are 0 before, from the listings. */
+MUST_CHECK bool archive_ranges_find_bounds(struct archive_ranges *ranges);
 /* Returns whether any time is restorable. */
 bool archive_ranges_print(const struct archive_ranges *ranges);
 

@@ -129,11 +129,9 @@ static bool check_part(struct archive *archive, const struct archive_part *part,
     const struct archive_tree files = archive_tree_of(archive, ARCHIVE_FILES, &part->group);
     struct archive_object object;
     struct archive_snapshot snapshot = {.files = NULL};
-    bool is_sound =
-        archive_snapshot_find(archive, &part->group, part->cut, set, &object) &&
-        (object.key != 0 || archive_snapshot_lacks(archive, &part->group, part->snapshot)) &&
-        archive_snapshot_load(archive, &part->group, &object, &snapshot) &&
-        archive_tree_get_all(&files, snapshot.files, snapshot.count, NULL, NULL);
+    bool is_sound = archive_snapshot_find_for(archive, part, set, &object) &&
+                    archive_snapshot_load(archive, &part->group, &object, &snapshot) &&
+                    archive_tree_get_all(&files, snapshot.files, snapshot.count, NULL, NULL);
     mem_free(snapshot.files);
     return is_sound && check_log(archive, part, object.key);
 }

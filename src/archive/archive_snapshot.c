@@ -231,3 +231,10 @@ bool archive_snapshot_lacks(struct archive *archive, const struct archive_group 
     return archive_damaged(archive, archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group).folder,
                            what);
 }
+
+bool archive_snapshot_find_for(struct archive *archive, const struct archive_part *part,
+                               uint64_t set_min, struct archive_object *out)
+{
+    return archive_snapshot_find(archive, &part->group, part->cut, set_min, out) &&
+           (out->key != 0 || archive_snapshot_lacks(archive, &part->group, part->snapshot));
+}

@@ -16,7 +16,7 @@
 #ifndef QUORUM_ARCHIVE_ARCHIVE_SNAPSHOT_H
 #define QUORUM_ARCHIVE_ARCHIVE_SNAPSHOT_H
 
-#include "archive/archive_tree.h"
+#include "archive/archive_point.h"
 
 enum { ARCHIVE_PIECE_BYTES = 4 << 20, ARCHIVE_TAG_LAST = 1, ARCHIVE_TAG_STEP = 2 };
 
@@ -79,5 +79,9 @@ MUST_CHECK bool archive_snapshot_check_listing(struct archive *archive,
 /* Fails with the error for a manifest that the archive lacks. */
 bool archive_snapshot_lacks(struct archive *archive, const struct archive_group *group,
                             uint64_t index);
+
+/* Finds the snapshot from which a stored part is restored. It fails if there is none. */
+MUST_CHECK bool archive_snapshot_find_for(struct archive *archive, const struct archive_part *part,
+                                          uint64_t set_min, struct archive_object *out);
 
 #endif

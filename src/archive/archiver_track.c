@@ -233,7 +233,7 @@ static uint64_t find_end(const struct track *track, uint64_t cut)
 }
 
 /* The track's first mark, which answer->queued holds, cuts the point. */
-static void take_part(struct track *track, struct answer *answer)
+static void take_part(struct track *track, uint64_t set_min, struct answer *answer)
 {
     const uint64_t cut = answer->queued.index - 1;
     const uint64_t stored = min_u64(cut, track->durable);
@@ -241,6 +241,9 @@ static void take_part(struct track *track, struct answer *answer)
     while (count > 0 && track->snapshots[count - 1].key > stored) {
         count--;
     }
+    /* A set may have been completed while this shard was absent. Retention then deletes the earlier
+     * snapshots. */
+    count = count > 0 && track->snapshots[count - 1].detail < set_min ? 0 : count;
     const uint64_t end = count == 0 ? 0 : find_end(track, stored);
     if (end != 0) {
         const struct archive_object *snapshot = &track->snapshots[count - 1];
@@ -261,46 +264,6 @@ bool tracks_leave_out(const struct tracks *tracks, uint32_t shard)
 {
     return absence_applies(tracks, shard) ||
            (tracks->roster.members != 0 && (tracks->roster.members >> shard & 1) == 0);
-}
-
-static bool has_snapshot_at_cut(const struct tracks *tracks, const struct archive_part *part,
-                                uint64_t set)
-{
-    for (const struct track *track = tracks->first; track != NULL; track = track->next) {
-        const bool is_of_part = shard_id_equals(&track->group.id, &part->group.id);
-        for (uint32_t i = 0; is_of_part && i < track->snapshots_count; i++) {
-            if (track->snapshots[i].key == part->cut && track->snapshots[i].detail == set) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-struct archive_point tracks_first_of_set(const struct tracks *tracks,
-                                         const struct archive_point *completing)
-{
-    struct archive_point first = tracks->pinned;
-    bool is_pinned = first.number != 0 && first.number < completing->number;
-    first.set = completing->set;
-    for (uint32_t i = 0; i < first.count && is_pinned; i++) {
-        first.parts[i].snapshot = first.parts[i].cut;
-        is_pinned = has_snapshot_at_cut(tracks, &first.parts[i], first.set);
-    }
-    return is_pinned ? first : *completing;
-}
-
-void tracks_end_outdated(struct tracks *tracks, const struct archive_point *completing)
-{
-    for (struct track *track = tracks->first; track != NULL; track = track->next) {
-        const struct archive_object *newest = track_newest_snapshot(track);
-        const uint32_t shard = track->group.number;
-        if (archive_point_part(completing, shard) == NULL &&
-            (newest == NULL ? tracks_leave_out(tracks, shard) : newest->detail < completing->set)) {
-            track->is_ended = true;
-            track->snapshots_count = 0;
-        }
-    }
 }
 
 static struct answer ask_shard(const struct tracks *tracks, const struct shard_mark *first,
@@ -325,7 +288,7 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
         }
         if (shard_mark_cuts(mark, number) && mark->shard == shard &&
             mark->tag == first->tags[shard]) {
-            take_part(track, &answer);
+            take_part(track, tracks->set_min, &answer);
         }
         answer.skip_to =
             min_u64(answer.skip_to, (mark->previous >= number ? mark->previous : mark->number) + 1);
@@ -539,6 +502,7 @@ static void take_point(struct tracks *tracks, struct candidate *candidate, bool 
         tracks->pinned.number = 0;
     }
     tracks->newest = *point;
+    tracks->set_min = max_u64(tracks->set_min, point->set);
     tracks->next_number = point->number + 1;
     tracks->changed_ms = 0;
 }

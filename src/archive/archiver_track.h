@@ -13,6 +13,7 @@
 #define QUORUM_ARCHIVE_ARCHIVER_TRACK_H
 
 #include "archive/track_types.h"
+#include "base/min_max.h"
 
 /* Adds a track that is archived up to start, with one holder. */
 struct track *tracks_add(struct tracks *tracks, const struct archive_group *group, uint64_t start);
@@ -22,6 +23,28 @@ void tracks_sweep(struct tracks *tracks, bool frees_all);
 void track_add_snapshot(struct track *track, const struct archive_object *snapshot);
 /* NULL: it has none. */
 const struct archive_object *track_newest_snapshot(const struct track *track);
+
+/* Whether a new snapshot or an omitted change waits for a mark that the leader has to be asked for.
+ */
+static inline bool track_needs_mark(const struct track *track)
+{
+    return track != NULL && track->unmarked_index != 0 &&
+           track->mark_index <= track->unmarked_index;
+}
+
+/* Whether its next snapshot is its first in that set. */
+static inline bool track_begins_set(const struct track *track, uint64_t set)
+{
+    const struct archive_object *newest = track_newest_snapshot(track);
+    return newest == NULL || newest->detail < set;
+}
+
+/* Adds a snapshot that has just been uploaded. */
+static inline void track_note_upload(struct track *track, uint64_t index, uint64_t set)
+{
+    track_add_snapshot(track, &(struct archive_object){.key = index, .detail = set});
+    track->unmarked_index = max_u64(index, max_u64(track->durable, track->mark_index));
+}
 
 /* Whether the entry changes no data, decides nothing, and is not worth an upload by itself. */
 bool track_is_filler(const struct raft_entry *entry);
@@ -41,12 +64,6 @@ MUST_CHECK bool tracks_advance(struct tracks *tracks, bool may_replace);
 
 /* Whether the newest marks have left out the shard: it was removed, or is absent. */
 bool tracks_leave_out(const struct tracks *tracks, uint32_t shard);
-/* The first point of the set that this point completes. That is the pinned one if all snapshots
- * were taken there, although it was published with those of an earlier set. */
-struct archive_point tracks_first_of_set(const struct tracks *tracks,
-                                         const struct archive_point *completing);
-/* Ends the tracks that a set has been completed without. Retention may delete their objects. */
-void tracks_end_outdated(struct tracks *tracks, const struct archive_point *completing);
 
 /* After tracks_advance has failed: whether archived changes wait for a point, and for which shard.
  */

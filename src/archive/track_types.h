@@ -48,6 +48,7 @@ struct track {
 struct tracks {
     struct track *first;
     struct shard_mark roster; /* the newest mark of shard 0 that lists the shards */
+    uint64_t set_min;         /* later points use no snapshot of an earlier set */
     uint64_t next_number;     /* lower points are published or skipped */
     int64_t changed_ms;       /* of the first change that no point has, less base_ms; 0: none */
     uint32_t awaited;         /* the shard that the last attempt at a point had to wait for */

@@ -1,5 +1,5 @@
-/* sim_archive.c -- the archiver: see sim_archive.h. */
-#include "sim/sim_archive.h"
+/* sim_archive.c -- has the leaders append marks: see sim_archive.h. */
+#include "sim/sim_archive_internal.h"
 
 #include "base/hash.h"
 #include "base/mem.h"
@@ -7,6 +7,7 @@
 #include "replica/call/calls.h"
 #include "replica/shard/shards_internal.h"
 #include "sim/lab_excuse.h"
+#include "sim/lab_floor.h"
 
 enum {
     HURRY_MS_MAX = 400,
@@ -34,9 +35,34 @@ void sim_archive_add_lab(struct sim_archive *archive, struct lab *lab)
     archive->labs[archive->labs_count++] = lab;
 }
 
-void sim_archive_deinit(struct sim_archive *archive)
+void sim_archive_deinit(struct sim_archive *archive, struct sim_archive_totals *totals)
 {
+    for (int i = 0; i < SIM_ARCHIVE_COUNTS; i++) {
+        totals->counts[i] += archive->counts[i];
+        totals->squares[i] += archive->counts[i] * archive->counts[i];
+    }
     mem_free(archive->births);
+}
+
+uint32_t sim_archive_print(const struct sim_archive_totals *totals, uint64_t runs)
+{
+    /* Each row has the lower mean and the higher burst of the runs with and without shards. */
+    static const struct {
+        const char *words;
+        struct lab_floor floor;
+    } kinds[SIM_ARCHIVE_COUNTS] = {
+        [SIM_ARCHIVE_STEPS] = {"changes of archives checked", {1000, 3000, 450}},
+        [SIM_ARCHIVE_CHOICES] = {"times and indexes chosen in archives", {1000, 3000, 400}},
+        [SIM_ARCHIVE_RESTARTS] = {"archivers restarted", {20, 80, 15}},
+        [SIM_ARCHIVE_MERGED] = {"objects removed by merges", {50, 200, 20}},
+        [SIM_ARCHIVE_EXPIRED] = {"points removed by retention", {100, 300, 100}},
+    };
+    uint32_t under = 0;
+    for (int i = 0; i < SIM_ARCHIVE_COUNTS; i++) {
+        under += lab_floor_print(&kinds[i].floor, kinds[i].words, totals->counts[i],
+                                 totals->squares[i], runs);
+    }
+    return under;
 }
 
 bool sim_archive_drops(struct sim_archive *archive, struct slice bytes)
@@ -59,7 +85,7 @@ static bool is_unlisted(const struct sim_archive *archive, struct lab *lab)
     return shard_catalog_find(catalog, &id) == SHARD_NONE;
 }
 
-static void note_births(struct sim_archive *archive)
+void sim_archive_note_births(struct sim_archive *archive)
 {
     struct sim_mark_birth now = {archive->sim->lab.now_ms, archive->sim->replies, {0}};
     uint64_t highest = 0;
@@ -132,7 +158,7 @@ void sim_archive_act(struct sim_archive *archive)
     if (!archive->is_used) {
         return;
     }
-    note_births(archive);
+    sim_archive_note_births(archive);
     for (uint32_t site = 0; site < archive->labs_count; site++) {
         register_with(find_leader(archive->labs[site]));
     }
@@ -185,4 +211,14 @@ void sim_archive_await(struct sim_archive *archive)
     (void)lab_excuse(EXCUSE_LOST_MARK,
                      archive->is_used && find_last_mark(archive) < archive->births_count);
     archive->is_complete = true;
+}
+
+void sim_archive_request_mark(struct sim_archive *archive)
+{
+    struct lab_node *leader = find_leader(archive->labs[0]);
+    if (leader != NULL) {
+        lab_begin_turn(leader);
+        shard_marks_request(leader->replica, false);
+    }
+    sim_archive_await(archive);
 }

@@ -4,11 +4,13 @@
  * runs it also makes marks follow each other faster, and has messages that only announce a mark get
  * lost. It has random numbers of its own, so the other runs are as they would be without it.
  *
- * At the end, each point is replayed from the one before, and settled. Its states must have the
- * hashes that the nodes had, and all that was committed before its first mark was appended. Each
- * slot must have one owner, and the summaries must be true. The caller checks the data
- * (sim_shards_points.c). For stretches of points, the oracle does without optional shards, as an
- * archiver does that gets no marks from them.
+ * At the end, src/archive writes those logs to a store with faults (sim_archiver.c). After each
+ * change of the store, the listed times must restore (sim_archive_audit.c).
+ *
+ * Each point that was ever listed is then replayed from the one before, and settled. Its states
+ * must have the hashes that the nodes had, and all that was committed before its first mark was
+ * appended. Each slot must have one owner, and the summaries must be true. The caller checks the
+ * data (sim_shards_points.c).
  */
 #ifndef QUORUM_TESTS_SIM_SIM_ARCHIVE_H
 #define QUORUM_TESTS_SIM_SIM_ARCHIVE_H
@@ -25,7 +27,17 @@ struct sim_mark_birth {
     uint64_t committed[SIM_ARCHIVE_SITES];
 };
 
+enum sim_archive_count {
+    SIM_ARCHIVE_STEPS,
+    SIM_ARCHIVE_CHOICES,
+    SIM_ARCHIVE_RESTARTS,
+    SIM_ARCHIVE_MERGED,
+    SIM_ARCHIVE_EXPIRED,
+    SIM_ARCHIVE_COUNTS,
+};
+
 struct sim_archive {
+    uint64_t counts[SIM_ARCHIVE_COUNTS];
     bool is_used;
     struct sim *sim;
     struct prng prng;
@@ -63,7 +75,16 @@ struct sim_point {
 void sim_archive_init(struct sim_archive *archive, struct sim *sim, uint64_t seed, uint32_t one_in);
 /* Before the lab's first turn. */
 void sim_archive_add_lab(struct sim_archive *archive, struct lab *lab);
-void sim_archive_deinit(struct sim_archive *archive);
+
+struct sim_archive_totals {
+    uint64_t counts[SIM_ARCHIVE_COUNTS];
+    uint64_t squares[SIM_ARCHIVE_COUNTS];
+};
+
+/* Also adds the run's counts to the totals. */
+void sim_archive_deinit(struct sim_archive *archive, struct sim_archive_totals *totals);
+/* Prints lines of the summary, and returns how many counts are below their floors. */
+uint32_t sim_archive_print(const struct sim_archive_totals *totals, uint64_t runs);
 
 /* After every step of the run. */
 void sim_archive_act(struct sim_archive *archive);
@@ -73,7 +94,7 @@ bool sim_archive_drops(struct sim_archive *archive, struct slice message);
 /* At rest: runs until no further mark is begun, which must be soon. */
 void sim_archive_await(struct sim_archive *archive);
 
-/* Restores all points in order, and returns their number. visit may be NULL. */
+/* Archives the run, restores all points in order, and returns their number. visit may be NULL. */
 typedef void sim_point_visitor(void *context, const struct sim_point *point);
 uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *visit, void *context);
 

@@ -187,6 +187,10 @@ static void add(struct sim_totals *sum, const struct sim_totals *one)
     sum->entered += one->entered;
     sum->sketched += one->sketched;
     sum->points += one->points;
+    for (int i = 0; i < SIM_ARCHIVE_COUNTS; i++) {
+        sum->archives.counts[i] += one->archives.counts[i];
+        sum->archives.squares[i] += one->archives.squares[i];
+    }
     if (one->configurations_max > sum->configurations_max) {
         sum->configurations_max = one->configurations_max;
     }
@@ -342,6 +346,7 @@ static uint32_t print_safety(const struct sim_totals *totals)
         printf("%" PRIu64 " points of archives restored\n", totals->points);
     }
     uint32_t violations = has_shards ? sim_shards_print(totals) : print_faults(totals);
+    violations += sim_archive_print(&totals->archives, totals->runs);
     return violations + lab_excuse_print(totals->excused, totals->runs);
 }
 

@@ -578,7 +578,7 @@ uint64_t sim_run(uint64_t seed, enum sim_clocks clocks, struct sim_totals *total
         run_calm(&run);
     }
     totals->points += is_judged(&run) ? sim_archive_restore(&run.archive, NULL, NULL) : 0;
-    sim_archive_deinit(&run.archive);
+    sim_archive_deinit(&run.archive, &totals->archives);
     finish(&run, totals);
     count(totals, &run);
     uint64_t trace = hash_mix(run.sim.lab.trace, run.sim.lab.network.trace);

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "sim/lab_excuse.h"
 #include "sim/lab_fault.h"
+#include "sim/sim_archive.h"
 #include "sim/sim_chaos.h"
 #include "sim/sim_clocks.h"
 #include "sim/sim_liveness.h"
@@ -98,6 +99,7 @@ struct sim_totals {
     uint64_t sketched; /* increments in JSON and sketches */
     uint64_t entered;  /* transactions in ledgers, acknowledged */
     uint64_t points;   /* restored, without shards */
+    struct sim_archive_totals archives;
     uint64_t configurations_max;
     uint64_t shards[SIM_SHARD_COUNTS];
     uint64_t live[LIVE_EVENTS];

@@ -562,7 +562,7 @@ uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *hi
     if (is_well() && run.world.archive.is_used) {
         sim_crowd_check_points(&run.crowd);
     }
-    sim_archive_deinit(&run.world.archive);
+    sim_archive_deinit(&run.world.archive, &totals->archives);
     uint64_t trace = 0;
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         struct sim_site *site = &run.world.sites[i];

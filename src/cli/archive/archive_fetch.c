@@ -244,8 +244,7 @@ static enum ctl_exit fetch_part(struct archive *archive, const struct archive_pa
     struct archive_object oldest;
     struct archive_object snapshot;
     if (!archive_set_find_oldest(archive, &oldest) ||
-        !archive_snapshot_find(archive, &part->group, part->cut, oldest.key, &snapshot) ||
-        (snapshot.key == 0 && !archive_snapshot_lacks(archive, &part->group, part->snapshot))) {
+        !archive_snapshot_find_for(archive, part, oldest.key, &snapshot)) {
         return complain(archive);
     }
     if (snapshot.key < part->snapshot) {

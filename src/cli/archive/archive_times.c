@@ -27,24 +27,13 @@ static bool goes_on(void *context, bool has_failed)
 static void print_cluster(struct listing *listing)
 {
     struct archive *archive = &listing->archive;
-    const struct archive_tree sets = archive_tree_of(archive, ARCHIVE_SETS, NULL);
-    const struct archive_tree points = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
     struct archive_ranges ranges = {.archive = archive, .goes_on = goes_on, .context = listing};
     struct archive_backups backups = {.count = 0};
-    struct archive_cursor cursor;
-    struct archive_object object;
     (void)printf("cluster %s\n", archive_id_text(&archive->cluster).text);
-    archive_cursor_begin(&cursor, &sets, 0);
-    while (archive_cursor_next(&cursor, &object)) {
-        ranges.newest_set_ms = (int64_t)object.detail;
-        ranges.kept_from_ms = ranges.kept_from_ms == 0 ? ranges.newest_set_ms : ranges.kept_from_ms;
-    }
-    const bool is_listed = !cursor.has_failed &&
-                           archive_tree_find_last(&points, UINT64_MAX, &object) &&
-                           archive_backups_list(archive, &backups);
+    const bool is_listed =
+        archive_ranges_find_bounds(&ranges) && archive_backups_list(archive, &backups);
     if (goes_on(listing, !is_listed) && is_listed) {
-        ranges.newest_ms = (int64_t)object.key;
-        listing->has_any |= object.key != 0 && archive_ranges_print(&ranges);
+        listing->has_any |= ranges.newest_ms != 0 && archive_ranges_print(&ranges);
         archive_progress_hide();
         for (uint32_t i = 0; i < backups.count; i++) {
             (void)printf("  restorable %s (a backup%s)\n",
@@ -88,7 +77,8 @@ const struct ctl_command ctl_command_times = {
             "directory or s3://BUCKET/PREFIX. It reads only the small manifests, so it is\n"
             "quick, and does not notice damaged snapshots or log. quorumctl verify does.\n"
             "In a span that it lists as ambiguous, restore may refuse a time, and then offers\n"
-            "the points that it can mean.\n\n"
+            "the points that it can mean. Near a clock step or a lagging shard, the log can\n"
+            "show that further times are ambiguous.\n\n"
             "  --cluster ID           list only this cluster\n"
             "  --encryption-key FILE  the key of an encrypted archive\n",
     .exits = "0 success; 1 a manifest is damaged, or the archive has no point;\n"

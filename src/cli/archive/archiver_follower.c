@@ -6,9 +6,8 @@
 #include <stdio.h>
 
 #include "archive/archive_log.h"
-#include "archive/archive_snapshot.h"
+#include "archive/archiver_resume.h"
 #include "base/hash.h"
-#include "base/mem.h"
 #include "base/min_max.h"
 
 enum {
@@ -16,7 +15,6 @@ enum {
     GRACE_MS = 3000,    /* an election is not worth a message */
     LACKING_MS = 5000,  /* for a node that is down, and may have the log, to return */
     UNLISTED_MS = 5000, /* at most, to upload the last marks of a removed shard */
-    COUNTED_SEGMENTS_MAX = 10000,
 };
 
 static void note_problem(struct follower *follower, const struct archiver_link *link,
@@ -60,55 +58,13 @@ static struct track *begin_track(struct follower *follower, struct archive_group
     return follower->track;
 }
 
-/* Finds the snapshots of the track, and estimates the log after the newest. */
-static bool read_snapshots(struct archive *archive, struct track *track, uint64_t oldest_set)
-{
-    const struct archive_tree snapshots =
-        archive_tree_of(archive, ARCHIVE_SNAPSHOTS, &track->group);
-    const struct archive_tree log = archive_tree_of(archive, ARCHIVE_LOG, &track->group);
-    struct archive_cursor cursor;
-    struct archive_object object;
-    archive_cursor_begin(&cursor, &snapshots, track->start);
-    while (archive_cursor_next(&cursor, &object)) {
-        if (object.detail >= oldest_set) {
-            track_add_snapshot(track, &object);
-        }
-    }
-    const struct archive_object *newest = track_newest_snapshot(track);
-    if (cursor.has_failed || newest == NULL) {
-        return !cursor.has_failed;
-    }
-    struct archive_snapshot snapshot;
-    bool is_read = archive_snapshot_load(archive, &track->group, newest, &snapshot);
-    mem_free(snapshot.files);
-    track->state_bytes = snapshot.bytes;
-    if (!is_read && archive_is_damaged(archive)) {
-        archiver_warn("%s. The archiver takes a new snapshot", archive->error);
-        track->wanted_index = newest->key + 1;
-        return true;
-    }
-    archive_cursor_begin(&cursor, &log, newest->key + 1);
-    for (int i = 0; is_read && i < COUNTED_SEGMENTS_MAX && archive_cursor_next(&cursor, &object);
-         i++) {
-        track->replay_bytes += max_u64(object.size, ARCHIVER_SEGMENT_COST);
-    }
-    return is_read && !cursor.has_failed;
-}
-
 /* With the lock held. The marks after the newest point are read back from the archive. */
 static void place_resumed(struct follower *follower, const struct track *read)
 {
     struct archiver_session *session = &follower->archiver->session;
     struct track *track = begin_track(follower, read->group, read->start);
-    const struct archive_object *newest = track_newest_snapshot(read);
     *track = *read;
-    track->scanned = max_u64(max_u64(track->start, track->cut),
-                             newest == NULL ? track->durable : track->snapshots[0].key);
-    if (newest != NULL) {
-        session->set = max_u64(session->set, newest->detail);
-        bool has_point = newest->key <= track->cut && newest->detail <= session->complete_set;
-        track->unmarked_index = has_point ? 0 : max_u64(track->durable, newest->key);
-    }
+    session->set = max_u64(session->set, resume_finish_track(track, session->complete_set));
 }
 
 /* The log continues after a damaged last segment as after a gap. Uploading those entries again
@@ -144,14 +100,11 @@ static bool resume(struct follower *follower, const struct archiver_link *link)
     struct archive_log_end end;
     archiver_lock(archiver);
     const struct archive_point *published = &archiver->session.published;
-    const struct archive_part *part = archive_point_part(published, follower->number);
     const uint64_t point = follower->number == SHARD_FIRST && archive_point_reuses_first(published)
                                ? published->parts[0].mark.time.mark
                                : published->number;
-    /* Retention may delete the snapshots of a shard that the newest set has left out. */
-    const uint64_t oldest_set =
-        max_u64(archiver->session.oldest_set, part == NULL ? archiver->session.complete_set : 0);
-    read.cut = part != NULL && shard_id_equals(&part->group.id, &link->group) ? part->cut : 0;
+    const uint64_t oldest_set = resume_begin_track(&read, published, archiver->session.oldest_set,
+                                                   archiver->session.complete_set);
     archiver_unlock(archiver);
     if (!follower_take_handle(follower)) {
         return false;
@@ -159,7 +112,10 @@ static bool resume(struct follower *follower, const struct archiver_link *link)
     bool is_read = find_end(follower, &read.group, link->applied, &end);
     read.start = end.span.last == 0 ? link->applied : end.span.start;
     read.durable = end.span.last == 0 ? link->applied : end.span.last;
-    is_read = is_read && read_snapshots(follower->handle, &read, oldest_set);
+    is_read = is_read && resume_read_snapshots(follower->handle, &read, oldest_set);
+    if (read.wanted_index != 0) {
+        archiver_warn("%s. The archiver takes a new snapshot", follower->handle->error);
+    }
     if (archiver_note_resumption(archiver, follower->handle, is_read)) {
         archiver_lock(archiver);
         place_resumed(follower, &read);
@@ -348,12 +304,6 @@ static bool connect_nodes(struct follower *follower)
 
 /* ---- Each second ---- */
 
-static bool needs_mark(const struct track *track)
-{
-    return track != NULL && track->unmarked_index != 0 &&
-           track->mark_index <= track->unmarked_index;
-}
-
 /* False: the leader refuses the archiver, so its shard marks no points. */
 static bool report(struct follower *follower)
 {
@@ -368,7 +318,7 @@ static bool report(struct follower *follower)
     bool is_done = !is_due || !is_own || archiver_report(archiver, leader) >= 0;
     follower->reported_ms = is_due && is_done ? archiver_now_ms() : follower->reported_ms;
     archiver_lock(archiver);
-    const bool asks = follower->source != NULL && needs_mark(follower->track);
+    const bool asks = follower->source != NULL && track_needs_mark(follower->track);
     if (follower->source != NULL && is_done) {
         follower->track->is_reachable = true;
         archiver->session.nodes[follower->number] = follower->source->target;

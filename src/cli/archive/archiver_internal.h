@@ -33,8 +33,6 @@ enum {
     ARCHIVER_EVERY_SECONDS = 24 * 3600, /* without --every */
     /* Followers take turns at these store handles, which also bounds their buffers. */
     ARCHIVER_HANDLES = 8,
-    /* What fetching one segment costs a restore, as bytes of log to replay. */
-    ARCHIVER_SEGMENT_COST = 16 << 10,
     ARCHIVER_UPLOAD_SECONDS_MAX = 600,
 };
 

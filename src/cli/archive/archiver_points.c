@@ -7,6 +7,8 @@
 #include "archive/archive_retention.h"
 #include "archive/archive_timeline.h"
 #include "archive/archiver_absence.h"
+#include "archive/archiver_publish.h"
+#include "archive/archiver_resume.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 
@@ -30,32 +32,21 @@ bool archiver_read_sets(struct archiver *archiver, struct archive *archive)
     return true;
 }
 
-/* A session that repairs the archive passes over damaged manifests. Any other has to give way to
- * one that does, or it could publish the same points under the name of a damaged manifest. */
-static bool find_newest_point(struct archiver *archiver, const struct archive_tree *tree,
+static bool find_newest_point(struct archiver *archiver, struct archive *archive,
                               struct archive_point *out)
 {
-    struct archive *archive = tree->archive;
-    struct archive_points points;
-    struct archive_object last = {.key = UINT64_MAX};
-    for (;;) {
-        if (!archive_tree_find_last(tree, last.key - 1, &last)) {
-            return false;
-        }
-        archive_points_begin(&points, archive, (int64_t)last.key);
-        while (last.key != 0 && points.current.time_ms < (int64_t)last.key &&
-               archive_points_next(&points)) {
-        }
-        archive_points_close(&points);
-        *out = points.current;
-        if (!points.has_failed || !archive_is_damaged(archive)) {
-            return !points.has_failed;
-        }
-        if (!archiver->session.is_repairing) { /* Only this thread changes it. */
-            archiver_note_damage(archiver, archive);
-            return false;
-        }
+    /* Only this thread changes is_repairing. */
+    const bool is_found = resume_find_newest(archive, archiver->session.is_repairing, out);
+    if (!is_found && archive_is_damaged(archive)) {
+        archiver_note_damage(archiver, archive);
     }
+    /* A full store refuses the point, and the session has to start in order to delete old objects.
+     */
+    struct archive_point first = *out;
+    if (is_found && !archiver->session.is_repairing && resume_publish_set(archive, &first)) {
+        *out = first;
+    }
+    return is_found;
 }
 
 /* The newest set is at least as old as the log after it, also if its name is in the future. So
@@ -87,14 +78,14 @@ static bool advance_set_clock(struct archiver *archiver, struct archive *archive
 static bool load_session(struct archiver *archiver, struct archive *archive)
 {
     struct archiver_session *session = &archiver->session;
-    struct archive_point newest;
+    struct archive_point newest = {.number = 0};
     struct archive_object oldest;
     const struct archive_tree points = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
     /* The points that went into an emptied archive have no set, and would count as damage. */
     if (!archiver_read_sets(archiver, archive) || !archive_set_find_oldest(archive, &oldest) ||
         (session->is_repairing && oldest.key == 0 &&
          !archive_tree_delete(&points, UINT64_MAX, UINT64_MAX)) ||
-        !advance_set_clock(archiver, archive) || !find_newest_point(archiver, &points, &newest)) {
+        !advance_set_clock(archiver, archive) || !find_newest_point(archiver, archive, &newest)) {
         return !archive_is_damaged(archive) && archiver_note_store(archiver, archive, false);
     }
     if (oldest.key != 0 && session->published.number > newest.number) {
@@ -105,12 +96,8 @@ static bool load_session(struct archiver *archiver, struct archive *archive)
         archiver_say("continuing after the point of %s", archive_time_text(newest.clock_ms).text);
     }
     archiver_lock(archiver);
-    session->published = session->tracks.newest = newest;
-    if (newest.set <
-        session->oldest_set) { /* A repair must not reuse a part that may be damaged. */
-        session->tracks.newest.parts[0].mark.basis = 0;
-    }
-    session->tracks.next_number = newest.number + 1;
+    session->published = newest;
+    resume_after(&session->tracks, &newest, max_u64(session->oldest_set, session->complete_set));
     session->oldest_set = max_u64(session->oldest_set, oldest.key);
     session->is_loaded = true;
     archiver_unlock_changed(archiver);
@@ -208,10 +195,10 @@ static uint32_t collect(struct archiver *archiver, struct archive *archive,
     while (is_read && count < BATCH_POINTS && !archiver_is_stopping()) {
         struct track *unscanned;
         note_time(archiver);
-        if (tracks_advance(tracks, count > 0)) {
-            count += count == 0 || tracks->newest.time_ms != batch[count - 1].time_ms;
-            batch[count - 1] = tracks->newest;
-        } else if ((unscanned = tracks_find_unscanned(tracks)) != NULL) {
+        if (publish_add_point(tracks, batch, &count)) {
+            continue;
+        }
+        if ((unscanned = tracks_find_unscanned(tracks)) != NULL) {
             is_read = read_marks(archiver, archive, unscanned);
         } else if (count == 0) {
             tracks_sweep(tracks, false);
@@ -259,20 +246,6 @@ static void say_news(const struct archive_point *before, const struct archive_po
     }
 }
 
-/* A point whose key follows that of the last by 1 begins a manifest (archive_point.h). */
-static bool put_points(struct archive *archive, const struct archive_point *batch, uint32_t count)
-{
-    for (uint32_t first = 0, end = 1; end <= count; end++) {
-        if (end == count || batch[end].time_ms == batch[end - 1].time_ms + 1) {
-            if (!archive_points_put(archive, batch + first, end - first)) {
-                return false;
-            }
-            first = end;
-        }
-    }
-    return true;
-}
-
 static bool publish(struct archiver *archiver, struct archive *archive,
                     const struct archive_point *batch, uint32_t count)
 {
@@ -281,18 +254,11 @@ static bool publish(struct archiver *archiver, struct archive *archive,
     struct archive_point first;
     archiver_lock(archiver);
     const bool follows_damage = session->is_repairing || session->is_damaged;
-    for (uint32_t i = 0; i < count && completing == NULL; i++) {
-        completing = batch[i].set > session->complete_set ? &batch[i] : NULL;
-    }
-    if (completing != NULL) {
-        first = tracks_first_of_set(&session->tracks, completing);
+    if (publish_find_set(&session->tracks, batch, count, session->complete_set, &first)) {
         completing = &first;
-        tracks_end_outdated(&session->tracks, completing);
     }
     archiver_unlock(archiver);
-    /* The set comes first, because no point before the oldest set counts. */
-    if ((completing != NULL && !archive_set_put(archive, completing)) ||
-        !put_points(archive, batch, count)) {
+    if (!publish_batch(archive, batch, count, completing)) {
         return archiver_note_store(archiver, archive, false);
     }
     archiver_relieve(&session->store_complaint, "the archive can be written again");

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "archive/archive_log.h"
+#include "archive/archiver_resume.h"
 #include "base/hash.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_contents.h"

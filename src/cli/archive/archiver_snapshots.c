@@ -67,15 +67,9 @@ struct upload {
 
 /* ---- Which shard ---- */
 
-static bool begins_set(const struct track *track, uint64_t set)
-{
-    const struct archive_object *newest = track_newest_snapshot(track);
-    return newest == NULL || newest->detail < set;
-}
-
 static bool needs_snapshot(const struct archiver_session *session, const struct track *track)
 {
-    return begins_set(track, session->set) ||
+    return track_begins_set(track, session->set) ||
            track_newest_snapshot(track)->key < track->wanted_index ||
            track->replay_bytes >= max_u64(REPLAY_BYTES_MIN, track->state_bytes / 2);
 }
@@ -314,7 +308,7 @@ static void pin_set(struct archiver *archiver, struct pins *pins)
                session->followers[shard] != NULL && !tracks_leave_out(&session->tracks, shard) &&
                archiver_wait(archiver, until_ms)) {
         }
-        if (track != NULL && begins_set(track, pins->set) &&
+        if (track != NULL && track_begins_set(track, pins->set) &&
             !absence_applies(&session->tracks, shard)) {
             pin_shard(archiver, pins, track);
         }
@@ -454,10 +448,8 @@ static void note_snapshot(const struct upload *upload)
     archiver_say("shard %u: %s snapshot of index %" PRIu64 ", %s uploaded", track->group.number,
                  before != NULL && before->detail == snapshot->set ? "incremental" : "full",
                  snapshot->index, size);
-    track_add_snapshot(track,
-                       &(struct archive_object){.key = snapshot->index, .detail = snapshot->set});
+    track_note_upload(track, snapshot->index, snapshot->set);
     track->state_bytes = snapshot->bytes;
-    track->unmarked_index = max_u64(snapshot->index, max_u64(track->durable, track->mark_index));
     archiver->session.hurry_until_ms = archiver_now_ms() + HURRY_MS;
     archiver->has_started = true;
 }
@@ -480,7 +472,7 @@ static bool take_snapshot(struct upload *upload, struct complaint *complaint)
         archiver->session.set = archiver_set_clock_ms(archiver);
     }
     upload->snapshot.set = archiver->session.set;
-    const bool is_full = begins_set(track, upload->snapshot.set);
+    const bool is_full = track_begins_set(track, upload->snapshot.set);
     if (is_stored && upload->pins->set != upload->snapshot.set) {
         close_pins(upload->pins);
         upload->pins->set = upload->snapshot.set;

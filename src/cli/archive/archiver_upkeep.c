@@ -65,21 +65,6 @@ static bool expire(struct archiver *archiver, struct archive *archive, struct co
     return is_done || archive_is_damaged(archive);
 }
 
-static bool merge_until(struct upkeep *upkeep, const struct archive_point *point)
-{
-    const struct archive_point *merged = &upkeep->merged;
-    bool is_done =
-        archive_merge(&upkeep->archive, NULL, (uint64_t)merged->time_ms, (uint64_t)point->time_ms);
-    for (uint32_t i = 0; i < point->count && is_done; i++) {
-        const struct archive_part *part = &point->parts[i];
-        const struct archive_part *before = archive_point_group_part(merged, &part->group);
-        const uint64_t from = before == NULL ? 0 : archive_part_stored(before).cut;
-        const uint64_t to = archive_part_stored(part).cut;
-        is_done = from >= to || archive_merge(&upkeep->archive, &part->group, from, to);
-    }
-    return is_done;
-}
-
 static void merge(struct upkeep *upkeep, int64_t last_key)
 {
     struct archive *archive = &upkeep->archive;
@@ -88,7 +73,7 @@ static void merge(struct upkeep *upkeep, int64_t last_key)
     if (is_found && point.number <= upkeep->merged.number) {
         return;
     }
-    if (is_found && merge_until(upkeep, &point)) {
+    if (is_found && archive_merge_between(archive, &upkeep->merged, &point)) {
         upkeep->merged = point;
         archiver_relieve(&upkeep->merge_complaint, "small objects can be merged again");
     } else if (archive->outcome == STORE_REFUSED) {

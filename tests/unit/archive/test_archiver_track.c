@@ -2,6 +2,7 @@
 #include "archive/archiver_track.h"
 
 #include "archive/archiver_absence.h"
+#include "archive/archiver_publish.h"
 #include "lib/unit.h"
 #include "wire/entry_payload.h"
 
@@ -346,4 +347,20 @@ UNIT_TEST(archiver_track, a_late_mark_of_shard_0_dates_only_definitions_from_aft
         CU_ASSERT_EQUAL(tracks.newest.gap_ms, is_late ? 3000 : 0);
     }
     tracks_sweep(&tracks, true);
+}
+
+UNIT_TEST(archiver_track, a_shard_that_missed_a_set_returns_only_with_a_new_snapshot)
+{
+    begin();
+    first->is_reachable = true;
+    track_add_snapshot(first, &(struct archive_object){.key = 10, .detail = 2});
+    mark_first(2, 2);
+    CU_ASSERT((wait_for(9000) & 3) == 2 && advance() == 2 && tracks.newest.set == 2);
+    mark_first(3, 0);
+    mark(second, 1, 3, 3000);
+    CU_ASSERT_EQUAL(advance(), 0);
+    track_add_snapshot(second, &(struct archive_object){.key = 21, .detail = 2});
+    mark_first(4, 0);
+    mark(second, 3, 4, 4000);
+    CU_ASSERT(advance() == 4 && tracks.newest.set == 2 && tracks.newest.count == 2);
 }

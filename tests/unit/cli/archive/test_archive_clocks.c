@@ -3,7 +3,9 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "archive/archive_choice.h"
 #include "archive/archive_leg.h"
+#include "archive/archive_log.h"
 #include "archive/archive_merge.h"
 #include "archive/archive_moment.h"
 #include "archive/archiver_track.h"
@@ -290,5 +292,95 @@ UNIT_TEST(archive_clocks, lost_manifests_hide_a_step_only_with_a_warning)
     unit_capture_begin();
     CU_ASSERT_FALSE(is_refused(STOPPED_BEGIN_MS + 12500));
     EXPECT_TEXT(unit_capture_end().errors, "...a clock was set in a later, damaged part...");
+    end();
+}
+
+UNIT_TEST(archive_clocks, a_point_keeps_its_time_if_a_step_follows_in_the_same_millisecond)
+{
+    begin();
+    run(0, 0, 3);
+    now_ms -= 1000;
+    run(60, 60, 2);
+    put_points();
+    CU_ASSERT_FALSE(is_refused(points[2].clock_ms));
+    CU_ASSERT(is_refused(points[2].clock_ms + 1));
+    end();
+}
+
+UNIT_TEST(archive_clocks, times_lists_what_one_log_repeats_between_two_points)
+{
+    begin();
+    run(0, 0, 3);
+    now_ms += 5000;
+    run(-2, -2, 2);
+    for (uint32_t i = 0; i < count; i++) {
+        points[i].count = 1;
+    }
+    CU_ASSERT(is_listed(list_times(), "  ambiguous", points[2].clock_ms));
+    end();
+}
+
+/* ---- Points without an absent shard ---- */
+
+static bool is_chosen_by_index(const struct archive_point *point, uint32_t shard)
+{
+    struct archive_choice choice = {.archive = archive};
+    const struct archive_request request = {.has_index = true,
+                                            .index = point->parts[shard].cut,
+                                            .names_shard = true,
+                                            .group.number = shard};
+    return archive_choice_make(&choice, &request) && choice.chosen.point.number == point->number &&
+           choice.chosen.point.parts[0].idle_from == point->parts[0].idle_from;
+}
+
+UNIT_TEST(archive_choice, finds_an_index_from_before_the_absence_of_its_shard)
+{
+    begin();
+    run(0, 0, 20);
+    for (uint32_t i = 3; i + 1 < count; i++) {
+        points[i].count = 1;
+    }
+    put_points();
+    CU_ASSERT(archive_set_put(&archive, points));
+    for (uint32_t i = 0; i < count; i++) {
+        CU_ASSERT(points[i].count == 1 || is_chosen_by_index(&points[i], 1));
+    }
+    end();
+}
+
+UNIT_TEST(archive_choice, needs_no_log_after_an_idle_point_of_one_shard)
+{
+    begin();
+    run(0, 0, 4);
+    for (uint32_t i = 0; i < count; i++) {
+        points[i].count = 1;
+        points[i].parts[0].idle_from = 1;
+    }
+    put_points();
+    CU_ASSERT(is_chosen_by_index(&points[1], 0) && is_chosen_by_index(&points[count - 1], 0));
+    end();
+}
+
+UNIT_TEST(archive_choice, reads_past_an_idle_point_if_the_index_is_later)
+{
+    begin();
+    run(0, 0, 1);
+    const struct archive_part *part = points[0].parts;
+    const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &part->group);
+    struct archive_choice choice = {.archive = archive};
+    struct archive_object object;
+    struct buf entries = {0};
+    points[0].count = 1;
+    points[0].parts[0].idle_from = 1;
+    put_points();
+    for (uint64_t index = 2; index <= 4; index++) {
+        entry_run_put(&entries, &(struct raft_entry){index, 1, RAFT_ENTRY_NOOP, 0, NULL});
+    }
+    CU_ASSERT(archive_segment_put(&log, &part->group, &(struct archive_span){2, 4, 1, 0, 1},
+                                  buf_slice(&entries), &object));
+    CU_ASSERT(
+        archive_choice_make(&choice, &(struct archive_request){.has_index = true, .index = 3}));
+    CU_ASSERT_EQUAL(archive_part_stored(choice.chosen.point.parts).cut, 3);
+    buf_deinit(&entries);
     end();
 }

@@ -19,7 +19,7 @@
 static struct fixture fixture;
 static struct archive archive;
 static struct archive_tree tree;
-static const struct archive_group group = {2, {{7}}};
+static const struct archive_group group = {0, {{7}}};
 
 static void begin(void)
 {
@@ -572,4 +572,13 @@ UNIT_TEST(archive_tree, an_encrypted_object_is_listed_with_the_size_of_its_conte
         }
     }
     CU_ASSERT_EQUAL(store_cipher_plain_size(STORE_HEADER_BYTES - 1), 0);
+}
+
+UNIT_TEST(archive_merge, joins_no_manifests_across_a_hole)
+{
+    begin();
+    put_merged_points(1 << 1); /* The first and the third point have manifests of their own. */
+    tree = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
+    CU_ASSERT(archive_merge(&archive, NULL, 0, 300) && last_key(299) == 100);
+    end();
 }

@@ -1,8 +1,9 @@
-/* sim_archive_restore.c -- the oracle that restores all points: see sim_archive.h. */
-#include "sim/sim_archive.h"
+/* sim_archive_replay.c -- the oracle that replays all published points: see sim_archive.h. */
+#include "sim/sim_archive_internal.h"
 
 #include <inttypes.h>
 
+#include "archive/archive_log.h"
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
@@ -16,16 +17,15 @@
 #include "wire/shard/shard_mark.h"
 #include "wire/shard/shard_summary.h"
 
-enum { WINDOW_BYTES_MAX = 20000, GAP_MS_MAX = 2000, TURN_ONE_IN = 6 };
+enum { WINDOW_BYTES_MAX = 20000, GAP_MS_MAX = 2000 };
 
 struct site {
     const struct lab *lab;
-    uint64_t mark_index;    /* of its first mark that is not below the point, or after its log */
-    struct shard_mark mark; /* at that index */
-    uint64_t cut;           /* of the last point that it was in */
-    uint64_t basis;         /* of that point's mark */
-    bool is_late;           /* the points do without it if they can */
-    struct lab_image image; /* of the last point that it was in */
+    /* Of the last point that it was in: */
+    struct shard_mark mark;
+    uint64_t cut;
+    uint64_t end;
+    struct lab_image image;
     uint64_t read_index;
     struct replay *replay;
 };
@@ -36,8 +36,6 @@ struct restoring {
     struct site *members[SIM_ARCHIVE_SITES]; /* of the point, by ascending shard */
     struct replay_shares shares;
     struct sim_point point;
-    struct shard_mark roster; /* of the last point that shard 0 has marked */
-    uint64_t last_mark;       /* of shard 0 */
     uint64_t points_count;
     uint64_t born_ms; /* of the last point */
 };
@@ -48,87 +46,48 @@ static void fail(struct restoring *restoring, const char *reason)
              reason);
 }
 
-/* ---- Finding a point ---- */
+/* ---- The parts of a point ---- */
 
 static const struct raft_entry *entry_at(const struct site *site, uint64_t index)
 {
-    const struct lab_oracle *oracle = &site->lab->oracle;
-    return index > oracle->committed_count ? NULL : &oracle->committed[index].entry;
+    return sim_archive_entry(site->lab, index);
 }
 
-/* Returns whether the site has a part in that point. */
-static bool find_cut(struct site *site, uint64_t number)
+static bool has_commands(const struct raft_entry *entry)
 {
-    const struct raft_entry *entry;
-    while ((entry = entry_at(site, site->mark_index)) != NULL &&
-           !(shard_mark_read(entry, &site->mark) && site->mark.number >= number)) {
-        site->mark_index++;
-    }
-    return entry != NULL && shard_mark_cuts(&site->mark, number);
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header;
+    return entry->type == RAFT_ENTRY_COMMAND &&
+           entry_payload_get_header(&reader, &header) == RESULT_OK && header.batches_count > 0;
 }
 
-/* Finds the other shards of the roster that have a part in the point. Returns those that it omits.
- */
-static uint64_t find_others(struct restoring *restoring, const struct shard_mark *roster,
-                            uint64_t optional)
+/* Checks each part against the committed log. */
+static void take_parts(struct restoring *restoring, const struct archive_point *published)
 {
     struct sim_point *point = &restoring->point;
-    uint64_t omitted = roster->members & ~(UINT64_C(1) << SHARD_FIRST);
-    restoring->members[0] = &restoring->sites[0];
-    point->count = 1;
-    for (uint32_t shard = 1; shard < LIMIT_SHARDS; shard++) {
-        for (uint32_t i = 1; (omitted >> shard & 1) != 0 && i < SIM_ARCHIVE_SITES; i++) {
-            struct site *site = &restoring->sites[i];
-            if (site->lab != NULL && find_cut(site, point->number) && site->mark.shard == shard &&
-                site->mark.tag == roster->tags[shard] &&
-                !(site->is_late && (optional >> shard & 1) != 0)) {
-                restoring->members[point->count++] = site;
-                omitted &= ~(UINT64_C(1) << shard);
+    point->count = published->count;
+    point->reuses_first = archive_point_reuses_first(published);
+    for (uint32_t i = 0; i < point->count; i++) {
+        const struct archive_part *part = &published->parts[i];
+        struct site *site = restoring->members[i] =
+            &restoring->sites[sim_archive_site(&part->group)];
+        const struct raft_entry *mark = entry_at(site, part->cut + 1);
+        if (mark == NULL || !shard_mark_read(mark, &site->mark) ||
+            archive_entry_checksum(mark) != part->mark_checksum ||
+            !((i == 0 && point->reuses_first) || shard_mark_cuts(&site->mark, point->number))) {
+            fail(restoring, "a part does not end at the point's mark");
+            return;
+        }
+        for (uint64_t index = archive_part_stored(part).cut + 1; index <= part->cut; index++) {
+            if (has_commands(entry_at(site, index))) {
+                fail(restoring, "a shard that ran commands counts as idle");
             }
         }
+        site->cut = part->cut;
+        site->end = part->end;
     }
-    return omitted;
-}
-
-static bool can_reuse_first(struct restoring *restoring)
-{
-    const struct sim_point *point = &restoring->point;
-    const uint64_t basis = restoring->sites[0].basis;
-    const uint64_t omitted =
-        find_others(restoring, &restoring->roster, restoring->roster.optional) | UINT64_C(1)
-                                                                                     << SHARD_FIRST;
-    bool is_allowed = basis != 0 && point->count > 1;
-    for (uint32_t i = 1; i < point->count; i++) {
-        const struct shard_mark *mark = &restoring->members[i]->mark;
-        is_allowed &= mark->basis == basis && (omitted & ~mark->optional) == 0;
-    }
-    return is_allowed;
-}
-
-/* False: the point cannot be restored. The last point has all shards. */
-static bool find_members(struct restoring *restoring)
-{
-    struct sim_point *point = &restoring->point;
-    struct site *first = &restoring->sites[0];
-    for (struct site *site = first; site < first + SIM_ARCHIVE_SITES; site++) {
-        site->is_late ^= prng_below(&restoring->archive->prng, TURN_ONE_IN) == 0;
-        site->is_late &= point->number < restoring->last_mark;
-    }
-    const bool has_first = find_cut(first, point->number);
-    point->reuses_first = (first->is_late || !has_first) && can_reuse_first(restoring);
-    if (!point->reuses_first) {
-        if (!has_first || (find_others(restoring, &first->mark, first->mark.optional) &
-                           ~first->mark.optional) != 0) {
-            return false;
-        }
-        restoring->roster = first->mark;
-    }
-    point->omits_shard = point->count < (uint32_t)__builtin_popcountll(restoring->roster.members);
-    for (uint32_t i = point->reuses_first; i < point->count; i++) {
-        restoring->members[i]->cut = restoring->members[i]->mark_index - 1;
-        restoring->members[i]->basis = restoring->members[i]->mark.basis;
-    }
-    return true;
+    point->omits_shard =
+        point->count < (uint32_t)__builtin_popcountll(restoring->sites[0].mark.members);
 }
 
 /* ---- Replaying ---- */
@@ -169,7 +128,7 @@ static enum result next(void *context, struct raft_entry *out)
 {
     struct site *site = context;
     const struct raft_entry *entry = entry_at(site, ++site->read_index);
-    if (entry == NULL) {
+    if (entry == NULL || site->read_index > site->end) {
         return RESULT_CLOSED;
     }
     *out = *entry;
@@ -354,20 +313,16 @@ static void restore_point(struct restoring *restoring, sim_point_visitor *visit,
     restoring->points_count++;
 }
 
-static bool has_commands(const struct raft_entry *entry)
-{
-    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
-    struct entry_header header;
-    return entry->type == RAFT_ENTRY_COMMAND &&
-           entry_payload_get_header(&reader, &header) == RESULT_OK && header.batches_count > 0;
-}
-
-/* A site that was removed, or has never joined, is in no point at the end. */
+/* A site that was removed, or has never joined, is in no point at the end. One without slots is
+ * left out if its clock is ahead. */
 static void check_last_point(struct restoring *restoring, const struct site *site)
 {
     const struct lab_node *node = &site->lab->nodes[0];
     if (node->replica == NULL || keyspace_level(node->replica->keyspace) < LEVEL_ARCHIVE ||
-        (site != restoring->sites && shards_state(node->replica)->standing != SHARD_MEMBER)) {
+        (site != restoring->sites &&
+         (shards_state(node->replica)->standing != SHARD_MEMBER ||
+          (site->mark.number < restoring->point.number &&
+           slot_set_count(&shards_state(node->replica)->owned) == 0)))) {
         return;
     }
     for (uint64_t index = site->image.meta.index + 1; entry_at(site, index) != NULL; index++) {
@@ -386,14 +341,20 @@ uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *vis
     struct restoring *restoring = mem_alloc_zeroed(1, sizeof(*restoring));
     restoring->archive = archive;
     for (uint32_t i = 0; i < archive->labs_count; i++) {
-        restoring->sites[i] = (struct site){.lab = archive->labs[i], .mark_index = 1};
+        restoring->sites[i] = (struct site){.lab = archive->labs[i]};
     }
-    struct site first = restoring->sites[0];
-    (void)find_cut(&first, UINT64_MAX);
-    restoring->last_mark = first.mark.number;
-    for (uint32_t i = 0; i < archive->births_count && is_well(restoring); i++) {
-        restoring->point = (struct sim_point){.number = i + 1, .birth = &archive->births[i]};
-        if (find_members(restoring)) {
+    struct sim_audit audit;
+    sim_archive_note_births(archive);
+    sim_audit_init(&audit, archive);
+    sim_archiver_run(&audit);
+    sim_audit_check_all(&audit);
+    for (uint32_t i = 0; i < audit.count && is_well(restoring); i++) {
+        const struct archive_point *point = &audit.points[i].point;
+        ASSERT(point->number <= archive->births_count);
+        restoring->point = (struct sim_point){.number = point->number,
+                                              .birth = &archive->births[point->number - 1]};
+        take_parts(restoring, point);
+        if (is_well(restoring)) {
             restore_point(restoring, visit, context);
         }
     }
@@ -404,6 +365,7 @@ uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *vis
         lab_image_deinit(&restoring->sites[i].image);
     }
     const uint64_t count = restoring->points_count;
+    sim_audit_deinit(&audit);
     mem_free(restoring);
     return count;
 }

@@ -1,0 +1,93 @@
+/* archiver_publish.c -- see archiver_publish.h. */
+#include "archive/archiver_publish.h"
+
+bool publish_add_point(struct tracks *tracks, struct archive_point *batch, uint32_t *count)
+{
+    if (!tracks_advance(tracks, *count > 0)) {
+        return false;
+    }
+    *count += *count == 0 || tracks->newest.time_ms != batch[*count - 1].time_ms;
+    batch[*count - 1] = tracks->newest;
+    return true;
+}
+
+static bool has_snapshot_at_cut(const struct tracks *tracks, const struct archive_part *part,
+                                uint64_t set)
+{
+    for (const struct track *track = tracks->first; track != NULL; track = track->next) {
+        const bool is_of_part = shard_id_equals(&track->group.id, &part->group.id);
+        for (uint32_t i = 0; is_of_part && i < track->snapshots_count; i++) {
+            if (track->snapshots[i].key == part->cut && track->snapshots[i].detail == set) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct archive_point tracks_first_of_set(const struct tracks *tracks,
+                                         const struct archive_point *completing)
+{
+    struct archive_point first = tracks->pinned;
+    bool is_pinned = first.number != 0 && first.number < completing->number;
+    first.set = completing->set;
+    for (uint32_t i = 0; i < first.count && is_pinned; i++) {
+        first.parts[i].snapshot = first.parts[i].cut;
+        is_pinned = has_snapshot_at_cut(tracks, &first.parts[i], first.set);
+    }
+    return is_pinned ? first : *completing;
+}
+
+void tracks_end_outdated(struct tracks *tracks, const struct archive_point *completing)
+{
+    for (struct track *track = tracks->first; track != NULL; track = track->next) {
+        const struct archive_object *newest = track_newest_snapshot(track);
+        const uint32_t shard = track->group.number;
+        if (archive_point_part(completing, shard) == NULL &&
+            (newest == NULL ? tracks_leave_out(tracks, shard) : newest->detail < completing->set)) {
+            track->is_ended = true;
+            track->snapshots_count = 0;
+        }
+    }
+}
+
+bool publish_find_set(struct tracks *tracks, const struct archive_point *batch, uint32_t count,
+                      uint64_t complete_set, struct archive_point *first)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (batch[i].set > complete_set) {
+            *first = tracks_first_of_set(tracks, &batch[i]);
+            tracks_end_outdated(tracks, first);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A point whose key follows that of the last by 1 begins a manifest (archive_point.h). */
+static bool put_points(struct archive *archive, const struct archive_point *batch, uint32_t count)
+{
+    for (uint32_t first = 0, end = 1; end <= count; end++) {
+        if (end == count || batch[end].time_ms == batch[end - 1].time_ms + 1) {
+            if (!archive_points_put(archive, batch + first, end - first)) {
+                return false;
+            }
+            first = end;
+        }
+    }
+    return true;
+}
+
+/* A set precedes its first point, because no point before the oldest set counts. It follows the
+ * earlier points, so that resume_publish_set can finish the work after a crash. */
+bool publish_batch(struct archive *archive, const struct archive_point *batch, uint32_t count,
+                   const struct archive_point *completing)
+{
+    uint32_t earlier = 0;
+    while (earlier < count && (completing == NULL || batch[earlier].number < completing->number)) {
+        earlier++;
+    }
+    return put_points(archive, batch, earlier) &&
+           (completing == NULL || archive_set_put(archive, completing)) &&
+           put_points(archive, batch + earlier, count - earlier);
+}

@@ -1,0 +1,111 @@
+/* archiver_resume.c -- see archiver_resume.h. */
+#include "archive/archiver_resume.h"
+
+#include "archive/archive_snapshot.h"
+#include "base/mem.h"
+#include "base/min_max.h"
+
+enum { COUNTED_SEGMENTS_MAX = 10000 };
+
+bool resume_find_newest(struct archive *archive, bool skips_damage, struct archive_point *out)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    struct archive_points points;
+    struct archive_object last = {.key = UINT64_MAX};
+    for (;;) {
+        if (!archive_tree_find_last(&tree, last.key - 1, &last)) {
+            return false;
+        }
+        archive_points_begin(&points, archive, (int64_t)last.key);
+        while (last.key != 0 && points.current.time_ms < (int64_t)last.key &&
+               archive_points_next(&points)) {
+        }
+        archive_points_close(&points);
+        *out = points.current;
+        if (!points.has_failed || !archive_is_damaged(archive) || !skips_damage) {
+            return !points.has_failed;
+        }
+    }
+}
+
+bool resume_publish_set(struct archive *archive, struct archive_point *newest)
+{
+    const struct archive_tree sets = archive_tree_of(archive, ARCHIVE_SETS, NULL);
+    struct archive_object set;
+    struct archive_point first = {.number = 0};
+    if (!archive_tree_find_last(&sets, UINT64_MAX, &set) ||
+        (set.detail > (uint64_t)newest->time_ms && !archive_set_load(archive, &set, &first))) {
+        return archive_is_damaged(archive);
+    }
+    if (first.number == 0 || first.previous != newest->number) {
+        return true;
+    }
+    *newest = first;
+    return archive_points_put(archive, &first, 1) || archive_is_damaged(archive);
+}
+
+void resume_after(struct tracks *tracks, const struct archive_point *newest, uint64_t oldest_set)
+{
+    tracks->newest = *newest;
+    tracks->set_min = max_u64(oldest_set, newest->set);
+    if (newest->set < oldest_set) {
+        /* A repair must not reuse a part that may be damaged, and retention may delete it. */
+        tracks->newest.parts[0].mark.basis = 0;
+    }
+    tracks->next_number = newest->number + 1;
+}
+
+uint64_t resume_begin_track(struct track *track, const struct archive_point *published,
+                            uint64_t oldest_set, uint64_t complete_set)
+{
+    const struct archive_part *part = archive_point_part(published, track->group.number);
+    track->cut = part != NULL && shard_id_equals(&part->group.id, &track->group.id) ? part->cut : 0;
+    /* Retention may delete the snapshots of a shard that the newest set has left out. */
+    return max_u64(oldest_set, part == NULL ? complete_set : 0);
+}
+
+bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_t oldest_set)
+{
+    const struct archive_tree snapshots =
+        archive_tree_of(archive, ARCHIVE_SNAPSHOTS, &track->group);
+    const struct archive_tree log = archive_tree_of(archive, ARCHIVE_LOG, &track->group);
+    struct archive_cursor cursor;
+    struct archive_object object;
+    archive_cursor_begin(&cursor, &snapshots, track->start);
+    while (archive_cursor_next(&cursor, &object)) {
+        if (object.detail >= oldest_set) {
+            track_add_snapshot(track, &object);
+        }
+    }
+    const struct archive_object *newest = track_newest_snapshot(track);
+    if (cursor.has_failed || newest == NULL) {
+        return !cursor.has_failed;
+    }
+    struct archive_snapshot snapshot;
+    bool is_read = archive_snapshot_load(archive, &track->group, newest, &snapshot);
+    mem_free(snapshot.files);
+    track->state_bytes = snapshot.bytes;
+    if (!is_read && archive_is_damaged(archive)) {
+        track->wanted_index = newest->key + 1;
+        return true;
+    }
+    archive_cursor_begin(&cursor, &log, newest->key + 1);
+    for (int i = 0; is_read && i < COUNTED_SEGMENTS_MAX && archive_cursor_next(&cursor, &object);
+         i++) {
+        track->replay_bytes += max_u64(object.size, ARCHIVER_SEGMENT_COST);
+    }
+    return is_read && !cursor.has_failed;
+}
+
+uint64_t resume_finish_track(struct track *track, uint64_t complete_set)
+{
+    const struct archive_object *newest = track_newest_snapshot(track);
+    track->scanned = max_u64(max_u64(track->start, track->cut),
+                             newest == NULL ? track->durable : track->snapshots[0].key);
+    if (newest == NULL) {
+        return 0;
+    }
+    const bool has_point = newest->key <= track->cut && newest->detail <= complete_set;
+    track->unmarked_index = has_point ? 0 : max_u64(track->durable, newest->key);
+    return newest->detail;
+}

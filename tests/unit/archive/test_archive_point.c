@@ -1,0 +1,77 @@
+/* test_archive_point.c -- the invariants of a point, and manifests that break them. */
+#include "archive/archive_point.h"
+
+#include "archive/archiver_resume.h"
+#include "lib/unit.h"
+#include "sim/sim_store.h"
+
+static const struct archive_point sound = {
+    .number = 5,
+    .previous = 4,
+    .time_ms = 100,
+    .set = 1,
+    .count = 2,
+    .parts = {{.snapshot = 3, .cut = 7, .end = 8},
+              {.group.number = 2, .snapshot = 3, .idle_from = 4, .cut = 7, .end = 8}}};
+
+#define CHECK_INVALID(field, value)                                                                \
+    do {                                                                                           \
+        struct archive_point point = sound;                                                        \
+        point.field = (value);                                                                     \
+        CU_ASSERT_FALSE(archive_point_is_valid(&point));                                           \
+    } while (0)
+
+UNIT_TEST(archive_point, has_its_numbers_in_order)
+{
+    CU_ASSERT(archive_point_is_valid(&sound));
+    CHECK_INVALID(previous, 5);
+    CHECK_INVALID(time_ms, INT64_MAX);
+    CHECK_INVALID(gap_ms, 101);
+    CHECK_INVALID(stepped_ms, -1);
+    CHECK_INVALID(count, 0);
+    CHECK_INVALID(parts[0].group.number, 1);
+    CHECK_INVALID(parts[1].group.number, 0);
+    CHECK_INVALID(parts[0].snapshot, 8);
+    CHECK_INVALID(parts[0].end, 7);
+    CHECK_INVALID(parts[1].idle_from, 2);
+    CHECK_INVALID(parts[1].idle_from, 8);
+    CHECK_INVALID(parts[1].mark.time.offset_ms, INT64_MIN);
+}
+
+static void ignore_change(void *context, const char *name)
+{
+    (void)context;
+    (void)name;
+}
+
+/* This store compares no hash, so each altered byte reaches the decoder. */
+UNIT_TEST(archive_point, an_altered_manifest_gives_an_error_or_a_valid_point)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_point point;
+    store.on_change = ignore_change;
+    CU_ASSERT_FATAL(archive_points_put(&archive, &sound, 1));
+    struct buf *manifest = &store.objects[0].bytes;
+    for (size_t bit = 0; bit < 8 * buf_size(manifest); bit++) {
+        manifest->bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        CU_ASSERT(archive_points_find(&archive, sound.time_ms, &point, NULL)
+                      ? archive_point_is_valid(&point)
+                      : archive.outcome == STORE_DAMAGED || archive.outcome == STORE_REFUSED);
+        manifest->bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
+    }
+    CU_ASSERT(archive_points_find(&archive, sound.time_ms, &point, NULL) && point.number == 5);
+    sim_store_deinit(&store);
+}
+
+UNIT_TEST(archive_point, a_restart_publishes_the_point_of_an_unfinished_set)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_point newest = {.number = 4, .time_ms = 50};
+    store.on_change = ignore_change;
+    CU_ASSERT(archive_set_put(&archive, &sound) && resume_publish_set(&archive, &newest) &&
+              newest.number == 5);
+    CU_ASSERT(resume_find_newest(&archive, false, &newest) && newest.number == 5);
+    sim_store_deinit(&store);
+}
