@@ -479,7 +479,7 @@ static const char *read_shards(const struct ctl_options *options, struct job *jo
     job->named |= UINT64_C(1) << options->to;
     job->excluded = ~(UINT64_C(1) << options->to);
     return job->address == NULL && options->to == number
-               ? "--to must name a shard other than the drained one"
+               ? "--to must name another shard than the drained one"
                : NULL;
 }
 
