@@ -56,10 +56,27 @@ static uint64_t find_promise_end_ms(const struct replica *replica)
     return replica->now_ms + replica->options.request_timeout_ms / 2;
 }
 
+static uint64_t find_lock_number(const struct call *call)
+{
+    return call->kind == CALL_LOCK ? call->number : call->lock;
+}
+
+/* A transaction that has passed the gate must not wait for its own promises. */
+static bool has_promise(struct list *queue, const struct call *call)
+{
+    for (struct list *link = queue->next; link != queue; link = link->next) {
+        const struct held_call *held = LIST_MEMBER(link, struct held_call, link);
+        if (held->promised_until_ms != 0 &&
+            find_lock_number(&held->call) == find_lock_number(call)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_promised(struct replica *replica, const struct held_call *held)
 {
-    const struct call_name lock = {
-        held->header.origin, held->call.kind == CALL_LOCK ? held->call.number : held->call.lock};
+    const struct call_name lock = {held->header.origin, find_lock_number(&held->call)};
     return makes_promise(&held->call, held->weight) && replica->now_ms < held->promised_until_ms &&
            (!call_origins_is_used(replica, &lock) || locks_find(replica, &lock) != NULL);
 }
@@ -68,7 +85,8 @@ bool held_calls_add(struct replica *replica, struct list *queue, const struct ca
                     const struct call *call, struct slice bytes)
 {
     const struct gate_weight weight = weigh_call(replica, call);
-    const bool passes = may_pass(replica, weight);
+    const bool passes =
+        (makes_promise(call, weight) && has_promise(queue, call)) || may_pass(replica, weight);
     if (passes) {
         (void)value_gate_charge(replica, GATE_CALLS, weight);
         if (!makes_promise(call, weight)) {
