@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/pubsub/change_feed.h"
@@ -236,6 +237,9 @@ void lab_clients_serve(struct lab_node *node)
          link != &node->lab->clients && !node->lab->options.has_many_clients; link = link->next) {
         struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
         client->has_second_run |= !client->has_forwarded && client->session->forwarding->count > 0;
+        if (blocked_is_parked(client->session)) {
+            client->blocked_ms = node->lab->now_ms;
+        }
         if (client->node == node && client->is_stalled) {
             probe(client);
         }

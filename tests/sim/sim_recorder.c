@@ -60,16 +60,36 @@ static void write_down_unknown(struct sim_recorder *recorder, uint64_t begin, st
     buf_deinit(text);
 }
 
+/* As in Redis, a blocked client pops from the key that woke it, even if an earlier key has got
+ * elements too. */
+static bool has_blocked(const struct sim_recorder *recorder, const struct sim_recorded *request)
+{
+    return strcmp(request->words[0], "BLPOP") == 0 &&
+           recorder->client.blocked_ms >= request->taken_ms;
+}
+
+/* Records a woken pop from the second key as two steps: the first key was empty, and the pop. */
+static void write_down_woken_pop(struct sim_recorder *recorder, const struct sim_recorded *pop,
+                                 struct history_reply *reply, uint32_t reply_count)
+{
+    struct sim_recorded step = {.begin = pop->begin, .words = {"LLEN"}, .words_count = 2};
+    memcpy(step.words[1], pop->words[1], SIM_WORD_BYTES);
+    write_down(recorder, &step, &(struct history_reply){.kind = HISTORY_INTEGER}, 1);
+    step = *pop;
+    memcpy(step.words[1], pop->words[2], SIM_WORD_BYTES);
+    write_down(recorder, &step, reply, reply_count);
+}
+
 /* A node puts back what BLPOP has popped for a client without a reply. In the history, the pop
  * moves the element to a hidden list, from which it may return. It takes from one key at most, and
- * from the second only if the first is empty. */
+ * from the second only if the first is empty or the client has blocked. */
 static void write_down_lost_pop(struct sim_recorder *recorder, const struct sim_recorded *pop)
 {
     const uint64_t id = ++recorder->record->values;
     struct buf text = {0};
     for (uint32_t i = 1; i <= 2; i++) {
         buf_append_format(&text, "EXEC 2 WATCH popped%" PRIu64, id);
-        if (i == 2) {
+        if (i == 2 && !has_blocked(recorder, pop)) {
             buf_append_format(&text, " 2 WATCH %s", pop->words[1]);
         }
         buf_append_format(&text,
@@ -187,6 +207,11 @@ static void settle_done(struct sim_recorder *recorder, const struct sim_recorded
         }
         count++;
         reply = slice_of(reply.bytes + size, reply.size - size);
+    }
+    if (count == 3 && has_blocked(recorder, request) &&
+        !slice_equals(elements[1].text, slice_of_string(request->words[1]))) {
+        write_down_woken_pop(recorder, request, elements, count);
+        return;
     }
     write_down(recorder, request, elements, count);
     if (request->watches && !request->is_hampered) {
