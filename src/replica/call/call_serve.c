@@ -56,8 +56,8 @@ struct caller {
     bool is_delayed;          /* as its last message has said */
     uint64_t reported_pauses; /* work.pauses at the last progress report */
     struct number_set proposed;
-    uint64_t proposed_end; /* above all numbers in that set */
-    struct list held;      /* the calls of that set that still wait (held_calls.h) */
+    uint64_t proposed_end;  /* above all numbers in that set */
+    struct held_calls held; /* the calls of that set that still wait (held_calls.h) */
     uint64_t backlog_reported_ms;
     uint64_t backlog_reported_end; /* proposed_end at that time */
     uint64_t proposed_term;
@@ -317,7 +317,8 @@ static void report_backlog(struct replica *replica, struct caller *caller)
 {
     /* A late try may have only a quarter of request-timeout. */
     const uint64_t interval_ms = replica->options.request_timeout_ms / 16;
-    const uint64_t since_ms = list_is_empty(&caller->held) ? backlog_find_oldest_ms(replica) : 0;
+    const uint64_t since_ms =
+        list_is_empty(&caller->held.waiting) ? backlog_find_oldest_ms(replica) : 0;
     const bool has_advanced =
         replica->batches.backlog_ms >= max_u64(since_ms, caller->backlog_reported_ms) + interval_ms;
     /* On a slow disk, a new call could use up that time before the next commit. */
@@ -490,7 +491,7 @@ void call_serve_release_held(struct replica *replica)
     value_gate_clear_promises(replica);
     for (struct list *link = callers->next; link != callers; link = link->next) {
         struct caller *caller = LIST_MEMBER(link, struct caller, link);
-        if (!list_is_empty(&caller->held) && call_serve_is_ready(replica) &&
+        if (call_serve_is_ready(replica) &&
             held_calls_release(replica, &caller->held, caller->floor, propose) && served == NULL) {
             served = link;
         }
@@ -565,7 +566,7 @@ void call_serve_receive(struct replica *replica, const struct shard_message *mes
     if (caller == NULL) {
         caller = mem_alloc_zeroed(1, sizeof(*caller));
         caller->origin = header.origin;
-        list_init(&caller->held);
+        held_calls_init(&caller->held);
         list_push_back(&replica->calls->callers, &caller->link);
     }
     if (strcmp(caller->address, message->address) != 0) {

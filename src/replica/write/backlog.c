@@ -119,6 +119,15 @@ static bool is_held_by_snapshot(const struct replica *replica)
             cold_limit_holds_apply(replica));
 }
 
+/* Writes that were heavier than the value gate expected make later ones wait for the snapshot.
+ * A snapshot that is otherwise complete may be waiting for a log that hangs. */
+static bool is_held_by_values(const struct replica *replica)
+{
+    return cold_limit_holds_apply(replica) && log_debt_is_save_advancing(replica) &&
+           (replica->stall->snapshot.is_waiting || replica->stall->log.waited_ms == 0) &&
+           !replica_is_paused(replica) && !may_be_lost(replica);
+}
+
 void backlog_turn(struct replica *replica)
 {
     const struct disk_stall *stall = replica->stall;
@@ -126,7 +135,7 @@ void backlog_turn(struct replica *replica)
     const bool is_gate_moving = value_gate_turn(replica) && !may_be_lost(replica);
     if (replica->status.leader != RAFT_ID_NONE &&
         (is_gate_moving || (stall->snapshot.waited_ms == 0 && replica->batches.bytes > 0 &&
-                            is_held_by_snapshot(replica)))) {
+                            (is_held_by_snapshot(replica) || is_held_by_values(replica))))) {
         replica->batches.backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
     }
 }

@@ -238,9 +238,5 @@ bool value_gate_turn(struct replica *replica)
     gate->credited_ms = replica->now_ms;
     const bool has_held = gate->has_held;
     gate->has_held = false;
-    /* Writes that were heavier than expected make the sent ones wait for the snapshot too. */
-    const bool holds_sent =
-        is_saving && replica->batches.bytes > 0 && cold_limit_holds_apply(replica);
-    return (holds_sent || (has_held && (has_released || gate->is_closed))) &&
-           !replica_is_paused(replica);
+    return has_held && (has_released || gate->is_closed) && !replica_is_paused(replica);
 }

@@ -166,7 +166,7 @@ UNIT_TEST(forward_unsaved, sorts_that_store_large_values_pause_no_other_client)
     expect_only_writers_wait(find_follower(), "SORT {c}list STORE {c}new", "GET {c}*", ":1\r\n");
 }
 
-UNIT_TEST(forward_unsaved, a_busy_script_that_turns_heavy_does_not_time_out)
+static void turn_busy_script_heavy(void)
 {
     store_values("'SET',k,v");
     for (uint32_t i = 0; i < 3; i++) {
@@ -178,6 +178,31 @@ UNIT_TEST(forward_unsaved, a_busy_script_that_turns_heavy_does_not_time_out)
     }
     start_writers(shard_lab_leader(1), APPEND_UNDECLARED, "x");
     shard_lab_run(PROMPT_MS);
+}
+
+UNIT_TEST(forward_unsaved, a_snapshot_that_hangs_does_not_extend_the_timeout)
+{
+    turn_busy_script_heavy();
+    struct lab_node *node = shard_lab_leader(1);
+    for (uint32_t i = 0; i < node->state.operations_count; i++) {
+        node->state.operations[i].due_ms += 8000;
+    }
+    struct lab_client late;
+    lab_client_open(&late, node, NULL);
+    (void)forward_lab_say(&late, "INCR c");
+    shard_lab_run(node->replica->options.request_timeout_ms + PROMPT_MS);
+    CU_ASSERT(strncmp(lab_client_hear(&late, 0), "-UNKNOWN ", 9) == 0);
+    lab_client_deinit(&late);
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        lab_client_deinit(&writers[i]);
+    }
+    shard_lab_run(20000);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_unsaved, a_busy_script_that_turns_heavy_does_not_time_out)
+{
+    turn_busy_script_heavy();
     struct lab_client late;
     lab_client_open(&late, shard_lab_leader(1), NULL);
     (void)forward_lab_say(&late, "INCR c");
