@@ -55,3 +55,12 @@ struct slice slice_take_word(struct slice *text)
     *text = slice_of(text->bytes + end, text->size - end);
     return word;
 }
+
+struct slice slice_take_item(struct slice *list)
+{
+    const uint8_t *comma = list->size == 0 ? NULL : memchr(list->bytes, ',', list->size);
+    const size_t size = comma == NULL ? list->size : (size_t)(comma - list->bytes);
+    const struct slice item = slice_of(list->bytes, size);
+    *list = comma == NULL ? SLICE_LITERAL("") : slice_of(comma + 1, list->size - size - 1);
+    return item;
+}

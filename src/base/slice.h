@@ -45,4 +45,7 @@ bool slice_ends_with(struct slice slice, const char *end);
 /* Cuts the first word off a text of words with blanks between; without bytes: there was none. */
 struct slice slice_take_word(struct slice *text);
 
+/* Removes the first item and its comma from a list, and returns the item, which may be empty. */
+struct slice slice_take_item(struct slice *list);
+
 #endif

@@ -242,14 +242,13 @@ static bool list_expected(struct health_check *check, const char *wanted)
     char ids[LIMIT_MEMBERS * LIMIT_NODE_NAME_BYTES];
     bool precedes_voter = false;
     (void)info_text_value(check->info, "expected_members", ids, sizeof(ids));
-    for (const char *at = ids; *at != '\0'; at += strspn(at, ",")) {
-        const struct slice id = slice_of(at, strcspn(at, ","));
+    for (struct slice list = slice_of_string(ids); list.size > 0;) {
+        const struct slice id = slice_take_item(&list);
         const char *role = find_role(check->view, id);
         if (strcmp(role, wanted) == 0) {
             add_to_list(&check->values[0], id);
         }
         precedes_voter |= strcmp(role, "voter") == 0 && buf_size(&check->values[0]) > 0;
-        at += id.size;
     }
     return precedes_voter;
 }

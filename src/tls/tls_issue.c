@@ -74,19 +74,17 @@ static bool extend(X509 *certificate, X509 *issuer, int kind, const char *value)
     return is_added;
 }
 
-/* Removes the first host from a list with commas. False: the list is empty. */
-static bool take_host(const char **list, char out[LIMIT_ADDRESS_BYTES])
+static void copy_host(struct slice host, char out[LIMIT_ADDRESS_BYTES])
 {
-    const size_t size = strcspn(*list, ",");
-    (void)snprintf(out, LIMIT_ADDRESS_BYTES, "%.*s", (int)size, *list);
-    *list += size + ((*list)[size] == ',');
-    return size > 0;
+    (void)snprintf(out, LIMIT_ADDRESS_BYTES, "%.*s", (int)host.size, (const char *)host.bytes);
 }
 
 /* Adds or removes the hosts of a list. */
 static bool edit_names(GENERAL_NAMES *names, const char *list, bool adds)
 {
-    for (char host[LIMIT_ADDRESS_BYTES]; take_host(&list, host);) {
+    for (struct slice rest = slice_of_string(list); rest.size > 0;) {
+        char host[LIMIT_ADDRESS_BYTES];
+        copy_host(slice_take_item(&rest), host);
         struct in6_addr address;
         const bool is_address =
             inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
@@ -181,7 +179,9 @@ bool tls_issue_matches(struct slice certificate, struct slice key, const char *h
     EVP_PKEY *private_key = read_key(key);
     bool matches =
         read != NULL && private_key != NULL && X509_check_private_key(read, private_key) == 1;
-    for (char name[LIMIT_ADDRESS_BYTES]; matches && take_host(&host, name);) {
+    for (struct slice rest = slice_of_string(host); matches && rest.size > 0;) {
+        char name[LIMIT_ADDRESS_BYTES];
+        copy_host(slice_take_item(&rest), name);
         matches =
             X509_check_ip_asc(read, name, 0) == 1 || X509_check_host(read, name, 0, 0, NULL) == 1;
     }

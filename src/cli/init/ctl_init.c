@@ -38,7 +38,7 @@ static void read_arguments(struct init_job *job)
     for (int i = job->action != INIT_CREATE; i < options->arguments_count; i++) {
         for (struct slice list = slice_of_string(options->arguments[i]);
              list.size > 0 && job->hosts_count < INIT_MACHINES_MAX;) {
-            job->hosts[job->hosts_count++] = init_take_item(&list);
+            job->hosts[job->hosts_count++] = slice_take_item(&list);
         }
     }
 }
@@ -65,7 +65,7 @@ static const char *place(struct init_job *job, uint64_t shards)
     struct slice zones = slice_of_string(job->options->zones);
     const bool has_zones = zones.size > 0;
     for (uint32_t i = 0; i < job->hosts_count; i++) {
-        const struct slice zone = init_take_item(&zones);
+        const struct slice zone = slice_take_item(&zones);
         struct init_machine *machine;
         if (has_zones && (zone.size == 0 || (i + 1 == job->hosts_count && zones.size > 0))) {
             return "--zones needs one zone for each host, in the same order";

@@ -14,15 +14,6 @@
 
 enum { NODE_MB_MIN = 128 };
 
-struct slice init_take_item(struct slice *list)
-{
-    const uint8_t *comma = list->size == 0 ? NULL : memchr(list->bytes, ',', list->size);
-    const size_t size = comma == NULL ? list->size : (size_t)(comma - list->bytes);
-    const struct slice item = slice_of(list->bytes, size);
-    *list = comma == NULL ? SLICE_LITERAL("") : slice_of(comma + 1, list->size - size - 1);
-    return item;
-}
-
 void init_machine_put_address(const struct init_machine *machine, uint32_t port, struct buf *out)
 {
     buf_append_format(out, strchr(machine->host, ':') != NULL ? "[%s]:%u" : "%s:%u", machine->host,
@@ -183,7 +174,7 @@ const char *init_plan_set_balancer(struct init_plan *plan, struct slice names)
     }
     do {
         char name[INIT_HOST_BYTES];
-        if (!normalize(init_take_item(&names), name) || check_host(name) != NULL) {
+        if (!normalize(slice_take_item(&names), name) || check_host(name) != NULL) {
             return "give the load balancer's host names or IP addresses, separated by commas and "
                    "without a port, or none";
         }
@@ -198,7 +189,7 @@ const char *init_plan_set_clients(struct init_plan *plan, struct slice kinds)
 {
     plan->has_sentinel_clients = plan->has_cluster_clients = false;
     do {
-        const struct slice kind = init_take_item(&kinds);
+        const struct slice kind = slice_take_item(&kinds);
         if (slice_is_word(kind, "sentinel")) {
             plan->has_sentinel_clients = true;
         } else if (slice_is_word(kind, "cluster")) {
@@ -257,7 +248,7 @@ static const char *check_machine(const struct init_plan *plan, const struct init
                "'make cluster' for a cluster on one machine";
     }
     for (struct slice names = slice_of_string(plan->balancer); names.size > 0;) {
-        if (slice_is_word(init_take_item(&names), host)) {
+        if (slice_is_word(slice_take_item(&names), host)) {
             return "the load balancer uses the nodes' ports, so give it a machine of its own";
         }
     }

@@ -72,9 +72,6 @@ static inline uint32_t init_plan_count_shards(const struct init_plan *plan)
     return plan->shards_count - (uint32_t)__builtin_popcountll(plan->removed_shards);
 }
 
-/* Returns the text before the first comma, and removes it. */
-struct slice init_take_item(struct slice *list);
-
 /* Appends HOST:PORT. */
 void init_machine_put_address(const struct init_machine *machine, uint32_t port, struct buf *out);
 

@@ -158,7 +158,7 @@ static const char *take_layout(const struct config_words *words, void *context)
     for (uint32_t i = 1; i < words->count && (are_peers || slice_is_word(words->items[0], "nodes"));
          i++) {
         for (struct slice list = words->items[i]; list.size > 0 && problem == NULL;) {
-            problem = add_planned_node(&job->plan, init_take_item(&list),
+            problem = add_planned_node(&job->plan, slice_take_item(&list),
                                        are_peers ? INIT_RAFT_PORT : INIT_REDIS_PORT);
         }
     }

@@ -197,14 +197,10 @@ bool http_line_is_authority(struct slice value)
 
 bool http_line_has_word(struct slice list, const char *lower_case_word)
 {
-    size_t begin = 0;
-    while (begin < list.size) {
-        const uint8_t *comma = memchr(list.bytes + begin, ',', list.size - begin);
-        size_t end = comma == NULL ? list.size : (size_t)(comma - list.bytes);
-        if (slice_is_word(trim(slice_of(list.bytes + begin, end - begin)), lower_case_word)) {
+    while (list.size > 0) {
+        if (slice_is_word(trim(slice_take_item(&list)), lower_case_word)) {
             return true;
         }
-        begin = end + 1;
     }
     return false;
 }

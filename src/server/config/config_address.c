@@ -59,16 +59,13 @@ bool config_check_name(struct slice value, struct buf *reason)
 bool config_check_ids(struct slice value, struct buf *reason)
 {
     for (int count = 1; value.size > 0; count++) {
-        const uint8_t *comma = find(value, ',');
-        const size_t size = comma == NULL ? value.size : (size_t)(comma - value.bytes);
         if (count > LIMIT_MEMBERS) {
             buf_append_format(reason, "a shard has at most %d members", LIMIT_MEMBERS);
             return false;
         }
-        if (!config_check_name(slice_of(value.bytes, size), reason)) {
+        if (!config_check_name(slice_take_item(&value), reason)) {
             return false;
         }
-        value = comma == NULL ? SLICE_LITERAL("") : slice_of(comma + 1, value.size - size - 1);
     }
     return true;
 }
