@@ -14,7 +14,7 @@ enum {
     JITTER_MS_MAX = 10,
     /* Split votes are possible, so this allows for several election timeouts of up to 7 s. */
     ELECTION_MS_MAX = 40000,
-    SMALL_NODE_MS_MAX = 3 * ELECTION_MS_MAX,
+    SMALL_NODE_PAUSE_MS_MAX = 10000,
     KEPT_MS = 8000,
 };
 
@@ -63,12 +63,24 @@ static bool is_election_over(const struct lab *lab, uint64_t term)
 }
 
 /* A node with a few kilobytes of memory takes only that much of the log in each round trip. The new
- * leader commits nothing until that node has caught up. */
-static bool awaits_small_node(const struct sim_distances *distances, const struct lab *lab,
-                              uint64_t term)
+ * leader commits nothing until that node has caught up, which must make steady progress. */
+static bool awaits_small_node(struct sim_distances *distances, const struct lab *lab, uint64_t term)
 {
+    uint64_t applied_sum = 0;
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        struct replica_status status = {0};
+        if (lab->nodes[i].replica != NULL) {
+            replica_get_status(lab->nodes[i].replica, &status);
+        }
+        applied_sum += status.applied_index;
+    }
+    if (applied_sum > distances->applied_sum) {
+        distances->applied_sum = applied_sum;
+        distances->advanced_ms = lab->now_ms;
+    }
     return distances->has_crashed_leader && lab->options.snapshot.node_bytes != 0 &&
-           is_election_over(lab, term) && lab->now_ms <= distances->since_ms + SMALL_NODE_MS_MAX;
+           is_election_over(lab, term) &&
+           lab->now_ms <= distances->advanced_ms + SMALL_NODE_PAUSE_MS_MAX;
 }
 
 bool sim_distances_act(struct sim_distances *distances, struct lab *lab)

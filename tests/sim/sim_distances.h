@@ -12,8 +12,10 @@
 struct sim_distances {
     bool is_drawn; /* this run is of that kind */
     bool has_crashed_leader;
-    uint64_t since_ms; /* the start of the current election, or of the current leader's trial */
-    uint64_t term;     /* of the leader on trial; 0: none is elected yet */
+    uint64_t since_ms;    /* the start of the current election, or of the current leader's trial */
+    uint64_t term;        /* of the leader on trial; 0: none is elected yet */
+    uint64_t applied_sum; /* of all nodes, while an election is late */
+    uint64_t advanced_ms; /* when that sum last grew */
 };
 
 /* Decides by the seed whether this run is of that kind, and adjusts the options if so. */

@@ -120,12 +120,12 @@ static bool is_held_by_snapshot(const struct replica *replica)
 }
 
 /* Writes that were heavier than the value gate expected make later ones wait for the snapshot.
- * A snapshot that is otherwise complete may be waiting for a log that hangs. */
+ * Short waits are routine, and must not keep a lost write from timing out. */
 static bool is_held_by_values(const struct replica *replica)
 {
-    return cold_limit_holds_apply(replica) && log_debt_is_save_advancing(replica) &&
-           (replica->stall->snapshot.is_waiting || replica->stall->log.waited_ms == 0) &&
-           !replica_is_paused(replica) && !may_be_lost(replica);
+    return cold_limit_holds_apply(replica) && replica->applied_index < replica->commit_index &&
+           replica->stall->snapshot.is_waiting && log_debt_is_save_advancing(replica) &&
+           cold_limit_is_save_slow(replica) && !replica_is_paused(replica) && !may_be_lost(replica);
 }
 
 void backlog_turn(struct replica *replica)
