@@ -256,7 +256,11 @@ static bool list_expected(struct health_check *check, const char *wanted)
 bool health_if_member_missing(struct health_check *check)
 {
     (void)list_expected(check, "none");
-    return check->view->has_majority && buf_size(&check->values[0]) > 0;
+    bool are_all_empty = check->view->voters > 0;
+    for (int i = 0; i < check->view->members_count; i++) {
+        are_all_empty &= check->view->members[i].next_index == 1;
+    }
+    return (check->view->has_majority || are_all_empty) && buf_size(&check->values[0]) > 0;
 }
 
 bool health_if_roles_differ(struct health_check *check)

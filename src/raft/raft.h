@@ -414,6 +414,7 @@ struct raft_start {
     /* The election_ms_min of the start before, for which it may have promised silence: so long this
      * node neither votes nor campaigns now. */
     uint32_t promised_ms;
+    bool holds_founding; /* see raft_hold_founding */
 };
 
 struct raft;

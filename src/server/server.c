@@ -119,6 +119,7 @@ static struct raft_start raft_start_of(const struct server *server, const struct
             log->commit_index > data->state.index ? log->commit_index : data->state.index,
         .withhold_ms = VOTE_GRACE_MS,
         .promised_ms = log->promised_ms,
+        .holds_founding = server->founding.is_held,
     };
     server_fill_random(&start.seed, sizeof(start.seed));
     return start;

@@ -23,6 +23,8 @@ enum {
     /* One that runs answers within this, and one that is silent is dialled again within that. */
     FOUNDING_ANSWER_MS = 1000,
     FOUNDING_REDIAL_MS = 5000,
+    /* Within this time, a node without a leader accepts unlisted callers, and they redial it. */
+    FOUNDING_STANDBY_MS = 8000,
 };
 
 /* What the others say, taken together. */
@@ -80,6 +82,16 @@ static struct survey take_survey(const struct server *server)
     return survey;
 }
 
+/* A standby has the data but is not in peers, so a blank node can only wait for its call. */
+static bool expects_standby(const struct config *config)
+{
+    uint32_t count = 1;
+    for (const char *at = config->expected_members; *at != '\0'; at++) {
+        count += *at == ',';
+    }
+    return config->bootstrap_needs_all && count > config->members_count;
+}
+
 /* ---- Before the replica is created ---- */
 
 bool server_founding_choose(struct server *server, struct server_data *data)
@@ -105,16 +117,15 @@ bool server_founding_choose(struct server *server, struct server_data *data)
     } else if (server->bootstrap.members_count == server->config->members_count) {
         log->bootstrap = server->bootstrap; /* A list that was put right since counts. */
     }
-    founding->is_open = log->bootstrap.members_count > 1 || founding->is_marked;
+    founding->is_open = log->bootstrap.members_count > 1 || founding->is_marked ||
+                        (!founding->is_settled && expects_standby(server->config));
+    founding->is_held = founding->is_open && !founding->is_settled;
     return true;
 }
 
 void server_founding_begin(struct server *server)
 {
-    struct server_founding *founding = &server->founding;
-    founding->begun_ms = loop_monotonic_us() / 1000;
-    founding->is_held = founding->is_open && !founding->is_settled;
-    replica_hold_founding(server->loop.replica, founding->is_held);
+    server->founding.begun_ms = loop_monotonic_us() / 1000;
 }
 
 /* ---- From then on ---- */
@@ -166,6 +177,10 @@ static void found(struct server *server, const struct survey *survey)
 {
     if (survey->missing != NULL && server->config->bootstrap_needs_all) {
         log_waiting(server, survey->missing);
+        return;
+    }
+    if (expects_standby(server->config) &&
+        server->loop.now_ms < server->founding.begun_ms + FOUNDING_STANDBY_MS) {
         return;
     }
     server->founding.is_held = false;

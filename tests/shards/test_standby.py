@@ -1,6 +1,7 @@
 """test_standby.py -- what a failover to distant learners keeps and loses under load, as docs/standby.md states it."""
 
 import itertools
+import shutil
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -150,3 +151,27 @@ def test_a_failover_during_a_move(new_cluster, shards, cuts):
         expect_whole(restored)
         for keys, _ in writers:
             assert len({node.ask("LLEN", key) for key in keys}) == 1
+
+
+@pytest.mark.parametrize("voters", [1, 3])
+def test_voters_that_lost_their_data_start_no_cluster_beside_the_standby(new_cluster, shards, voters):
+    cluster = new_cluster([1, 1, voters][-shards:], ["--bootstrap-needs-all=yes"])
+    lost, key = list(cluster.shards[-1]), cluster.key_in(shards - 1)
+    learner = cluster.prepare_member(shards - 1, "--learner")
+    cluster.start([learner])
+    eventually("the learner has the key", lambda: learner.ask("SET", key, 1) and learner.ask("GET", key))
+    for node in lost:
+        node.kill()
+    for node in lost:
+        shutil.rmtree(node.data)
+        node.log_file.unlink()
+        node.start("--expected-members=" + ",".join(each.name for each in (*lost, learner)))
+    wait_until("the voters decide", lambda: all(
+        (node.data / "joins").exists() or "became leader" in node.log_file.read_text() or "follows" in node.log_file.read_text() for node in lost))
+    assert all((node.data / "joins").exists() for node in lost)
+    for node, remedy in ((lost[0], "fail over"), (learner, f"recover on the data directory of {learner.name}")):
+        eventually("status has the remedy", lambda: remedy in cluster.control("status", "-p", node.port).stdout)
+    learner.stop()
+    assert cluster.control("recover", learner.data, "--yes").returncode == 0
+    learner.start()
+    eventually("the key is served", lambda: learner.ask("GET", key) == b"1")
