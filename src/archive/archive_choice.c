@@ -6,6 +6,7 @@
 
 #include "archive/archive_log.h"
 #include "archive/archive_moment.h"
+#include "archive/archive_ranges.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "wire/entry_payload.h"
@@ -239,6 +240,34 @@ static bool prefer_backup(struct choosing *choosing, struct archive_moment *mome
     return is_listed;
 }
 
+/* Every refusal of a time passes through the listing, so the two cannot disagree. The log may show
+ * what no mark does, such as two clock steps that cancel each other. That only causes a warning. */
+static bool choose_listed(struct choosing *choosing, const struct archive_moment *moment)
+{
+    struct archive_choice *out = choosing->out;
+    struct archive *archive = moment->archive;
+    if (!archive_ranges_look_up(archive, moment->until_ms, &out->chosen.point)) {
+        return false;
+    }
+    if (out->chosen.point.number == 0) {
+        return refuse_time(moment) || explain_leader_clock(moment);
+    }
+    const bool has_entry =
+        moment->first_index != 0 && moment->first_number == out->chosen.point.number;
+    choosing->after.number = 0;
+    if (!timed_point_read(archive, &out->chosen) ||
+        (has_entry && !refine(choosing, moment->first_index))) {
+        return false;
+    }
+    out->is_inexact = true;
+    archive_print(archive, ARCHIVE_WARNINGS,
+                  "quorumctl: warning: a clock may have been wrong around %s, so the data of "
+                  "--until %s may lack "
+                  "writes that are dated earlier. Check them with quorumctl log\n",
+                  TIME(moment->until_ms), archive_point_name(&out->chosen, moment->newest).text);
+    return true;
+}
+
 static bool choose_time(struct choosing *choosing, struct archive_moment *moment)
 {
     struct archive_choice *out = choosing->out;
@@ -270,7 +299,7 @@ static bool choose_time(struct choosing *choosing, struct archive_moment *moment
                       archive_point_name(&moment->complete, moment->newest).text);
     }
     return moment->is_covered ? moment->index == 0 || refine(choosing, moment->index)
-                              : refuse_time(moment) || explain_leader_clock(moment);
+                              : choose_listed(choosing, moment);
 }
 
 /* ---- By index ---- */

@@ -1,7 +1,9 @@
 /* archive_choice.h -- what --until selects in an archive.
  *
  * A time is refused if it is in a gap, before the first point, or over five seconds after the last
- * one. SHARD:INDEX selects the newest point that has nothing after that entry. For a shard that was
+ * one. No time that archive_ranges.h lists as only restorable is refused.
+ *
+ * SHARD:INDEX selects the newest point that has nothing after that entry. For a shard that was
  * replaced or recovered since, the ID of its Raft group takes the place of SHARD. 0:INDEX never
  * selects a point that reuses an earlier part of shard 0 (archiver_absence.h).
  */
@@ -18,6 +20,7 @@ struct archive_choice {
     /* With one shard, the cut may have been moved past the mark. Its checksum is then 0. */
     struct timed_point chosen;
     int64_t until_ms;                 /* 0: it was not chosen by a time */
+    bool is_inexact;                  /* the log dates its writes differently than the marks do */
     struct archive_text until;        /* selects the same data, also after the archive has grown */
     struct archive_overhang overhang; /* only if the newest point was asked for */
 };

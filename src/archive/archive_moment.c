@@ -271,8 +271,7 @@ static uint64_t punctual_shards(const struct timed_point *timed)
 {
     uint64_t shards = 0;
     for (uint32_t i = 0; i < timed->point.count; i++) {
-        if (!timed->has_marks ||
-            timed->point.clock_ms - log_time_now(&timed->marks[i]) <= LOG_TIME_STEP_MS) {
+        if (!timed_point_is_late(timed, i)) {
             shards |= UINT64_C(1) << timed->point.parts[i].group.number;
         }
     }
@@ -345,6 +344,10 @@ static bool resolve(struct search *search, const struct hit *hit)
     if (!check_cover(moment, hit) || (moment->is_covered && hit->before.point.count == 1 &&
                                       !(step_back(moment) && search_log(moment, &entries)))) {
         return false;
+    }
+    if (moment->first_index == 0) {
+        moment->first_index = entries.count > 0 ? entries.hits[0].index : entries.skip.index;
+        moment->first_number = moment->before.point.number;
     }
     for (uint32_t i = 0; i < entries.count; i++) {
         moment->index = entries.hits[i].index;

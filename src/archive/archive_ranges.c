@@ -1,34 +1,41 @@
 /* archive_ranges.c -- see archive_ranges.h. */
 #include "archive/archive_ranges.h"
 
-#include "archive/archive_leg.h"
+#include "archive/archive_lags.h"
 #include "base/mem.h"
-#include "base/min_max.h"
 #include "base/sort.h"
 
 #define TIME(unix_ms) archive_time_text(unix_ms).text
+#define PRINT(printing, ...)                                                                       \
+    ((printing)->query != NULL ? (void)0                                                           \
+                               : archive_print((printing)->archive, ARCHIVE_OUTPUT, __VA_ARGS__))
 
 /* Consecutive legs with the same clocks. */
 struct stretch {
     struct archive_leg leg;
     uint64_t number; /* of its last point */
-    uint64_t doubts; /* a lag must last for this many more legs, or only some marks were late */
 };
 
-struct range {
-    int64_t from_ms;
-    int64_t to_ms; /* exclusive */
+/* What the listing has for one time. */
+struct query {
+    int64_t time_ms;
+    struct archive_point *point;
+    bool is_restorable;
+    bool is_flagged; /* as ambiguous or unchecked */
 };
 
 struct printing {
+    struct query *query; /* if it is not NULL, nothing is printed */
     const struct archive_ranges *ranges;
     struct archive *archive;
-    struct range *listed;
+    struct time_range *listed;
     uint32_t listed_count;
     uint32_t listed_capacity;
     /* The manifests of version 0.4.0 lack the marks, so a walk has to find the clock steps. */
     bool has_walked;
-    struct range unchecked; /* the walk cannot find all steps of single shards in these times */
+    struct time_range
+        unchecked; /* the walk cannot find all steps of single shards in these times */
+    struct archive_lags lags;
     struct stretch *stretches;
     uint32_t count;
     uint32_t capacity;
@@ -44,6 +51,12 @@ static bool goes_on(const struct printing *printing, bool has_failed)
     return printing->ranges->goes_on(printing->ranges->context, has_failed);
 }
 
+static bool is_queried(const struct printing *printing, struct time_range range)
+{
+    const struct query *query = printing->query;
+    return query != NULL && range.from_ms <= query->time_ms && query->time_ms < range.to_ms;
+}
+
 /* The range reaches this far beyond its last point. */
 static void end_range(struct printing *printing, int64_t beyond_ms)
 {
@@ -54,8 +67,8 @@ static void end_range(struct printing *printing, int64_t beyond_ms)
     ARCHIVE_HINT(ranges->archive, show_step, NULL);
     printing->first.clock_ms = archive_point_read_time(printing->archive, &printing->first);
     printing->last.clock_ms = archive_point_read_time(printing->archive, &printing->last);
-    archive_print(printing->archive, ARCHIVE_OUTPUT, "  restorable %s to %s\n",
-                  TIME(printing->first.clock_ms), TIME(printing->last.clock_ms + beyond_ms));
+    PRINT(printing, "  restorable %s to %s\n", TIME(printing->first.clock_ms),
+          TIME(printing->last.clock_ms + beyond_ms));
     if (ranges->visit_end != NULL) {
         ranges->visit_end(ranges->context, &printing->first);
     }
@@ -65,7 +78,10 @@ static void end_range(struct printing *printing, int64_t beyond_ms)
     printing->listed = mem_grow(printing->listed, printing->listed_count,
                                 &printing->listed_capacity, sizeof(*printing->listed));
     printing->listed[printing->listed_count++] =
-        (struct range){printing->first.clock_ms, printing->last.clock_ms + beyond_ms + 1};
+        (struct time_range){printing->first.clock_ms, printing->last.clock_ms + beyond_ms + 1};
+    if (is_queried(printing, printing->listed[printing->listed_count - 1])) {
+        printing->query->is_restorable = true;
+    }
     printing->first.number = 0;
 }
 
@@ -81,8 +97,7 @@ static void begin_damage(struct printing *printing, int64_t time_ms)
 static void end_damage(struct printing *printing, int64_t time_ms)
 {
     if (printing->broken_ms != 0) {
-        archive_print(printing->archive, ARCHIVE_OUTPUT, "  damaged    %s to %s\n",
-                      TIME(printing->broken_ms), TIME(time_ms));
+        PRINT(printing, "  damaged    %s to %s\n", TIME(printing->broken_ms), TIME(time_ms));
         printing->broken_ms = 0;
     }
 }
@@ -92,8 +107,8 @@ static void print_step(struct printing *printing, int64_t step_ms)
     struct buf text = {0};
     end_range(printing, 0);
     log_time_put_step(&text, step_ms);
-    archive_print(printing->archive, ARCHIVE_OUTPUT, "  clock step: %.*s\n", (int)buf_size(&text),
-                  (const char *)buf_slice(&text).bytes);
+    PRINT(printing, "  clock step: %.*s\n", (int)buf_size(&text),
+          (const char *)buf_slice(&text).bytes);
     buf_deinit(&text);
 }
 
@@ -105,40 +120,22 @@ static bool can_join(const struct archive_leg *leg, const struct archive_leg *ne
            leg->is_skewed == next->is_skewed && leg->to_ms == next->from_ms;
 }
 
-static void join_last(struct printing *printing)
-{
-    struct stretch *last = &printing->stretches[printing->count - 1];
-    if (printing->count > 1 && can_join(&last[-1].leg, &last->leg)) {
-        last[-1].leg.to_ms = last->leg.to_ms;
-        last[-1].leg.to_earliest_ms = last->leg.to_earliest_ms;
-        last[-1].leg.span_ms += last->leg.span_ms;
-        last[-1].number = last->number;
-        last[-1].doubts = min_u64(minus_u64(last[-1].doubts, 1), last->doubts);
-        printing->count--;
-        printing->passed = min_u32(printing->passed, printing->count);
-    }
-}
-
-/* During a lag of over half a second, restore refuses a time if that keeps a write out of its
- * point. Only the log shows the writes, so any lasting lag counts as a skew here. */
 static void add_leg(struct printing *printing, const struct timed_point *point,
                     const struct timed_point *later)
 {
-    struct archive_leg leg = archive_leg_of(point, later);
+    const struct archive_leg leg = archive_leg_of(point, later);
     struct stretch *last = printing->count == 0 ? NULL : &printing->stretches[printing->count - 1];
-    const bool is_sure = leg.is_skewed || (last != NULL && last->leg.step_ms != 0);
-    leg.is_skewed |= leg.step_ms == 0 && leg.from_ms - leg.from_earliest_ms > LOG_TIME_STEP_MS &&
-                     leg.to_ms - leg.to_earliest_ms > LOG_TIME_STEP_MS;
-    if (last != NULL && last->leg.is_skewed && last->doubts > 0 && !leg.is_skewed &&
-        leg.step_ms == 0) {
-        last->leg.is_skewed = false;
-        join_last(printing);
+    archive_lags_take(&printing->lags, point, later);
+    if (last != NULL && can_join(&last->leg, &leg)) {
+        last->leg.to_ms = leg.to_ms;
+        last->leg.to_earliest_ms = leg.to_earliest_ms;
+        last->leg.span_ms += leg.span_ms;
+        last->number = later->point.number;
+        return;
     }
     printing->stretches =
         mem_grow(printing->stretches, printing->count, &printing->capacity, sizeof(*last));
-    printing->stretches[printing->count++] =
-        (struct stretch){leg, later->point.number, is_sure ? 0 : LAG_POINTS};
-    join_last(printing);
+    printing->stretches[printing->count++] = (struct stretch){leg, later->point.number};
 }
 
 static bool has_marks(const struct archive_point *point)
@@ -151,15 +148,13 @@ static void add_old_leg(void *context, const struct timed_point *point,
 {
     struct printing *printing = context;
     if (later != NULL && !has_marks(&point->point)) {
-        struct range *unchecked = &printing->unchecked;
+        struct time_range *unchecked = &printing->unchecked;
         if (later->point.count > 1) {
             unchecked->from_ms =
                 unchecked->from_ms == 0 ? point->point.clock_ms : unchecked->from_ms;
             unchecked->to_ms = later->point.clock_ms + 1;
         }
         add_leg(printing, point, later);
-        /* The points of a walk can be far apart. */
-        printing->stretches[printing->count - 1].doubts = 0;
     }
 }
 
@@ -191,8 +186,8 @@ static void check_step(struct printing *printing, const struct archive_point *po
 
 static int compare_ranges(const void *a, const void *b)
 {
-    const struct range *left = a;
-    const struct range *right = b;
+    const struct time_range *left = a;
+    const struct time_range *right = b;
     return (left->from_ms > right->from_ms) - (left->from_ms < right->from_ms);
 }
 
@@ -200,23 +195,28 @@ static int compare_ranges(const void *a, const void *b)
 static const char *find_ambiguity(const struct printing *printing, const struct archive_leg *end,
                                   struct leg_search *search)
 {
+    uint64_t number = UINT64_MAX; /* of the point that ends the stretch with the time */
     for (uint32_t i = 0; i < printing->count; i++) {
-        (void)leg_search_take(search, &printing->stretches[i].leg);
+        const struct stretch *stretch = &printing->stretches[i];
+        number = leg_search_take(search, &stretch->leg).is_hit ? stretch->number : number;
     }
-    (void)leg_search_take(search, end);
-    if (search->is_skewed) {
-        return "the clocks of the shards differed";
+    number = leg_search_take(search, end).is_hit ? UINT64_MAX : number;
+    if (!search->is_skewed && search->count == 0 && search->skip_ms != 0) {
+        return "the clock skipped these times";
     }
-    if (search->count == 0) {
-        return search->skip_ms == 0 ? NULL : "the clock skipped these times";
+    if (!search->is_skewed && (search->count > 1 || search->repeats_in_leg)) {
+        return "the clock showed these times more than once";
     }
-    return search->count == 1 && !search->repeats_in_leg
-               ? NULL
-               : "the clock showed these times more than once";
+    for (uint32_t i = 0; i < printing->lags.count; i++) {
+        const struct lag_range *lag = &printing->lags.ranges[i];
+        search->is_skewed |= number <= lag->number &&
+                             leg_search_is_within(search, lag->times.from_ms, lag->times.to_ms);
+    }
+    return search->is_skewed ? "the clocks of the shards differed" : NULL;
 }
 
 static void print_ambiguities(const struct printing *printing, const struct archive_leg *end,
-                              struct range range)
+                              struct time_range range)
 {
     const char *cause = NULL;
     for (int64_t time_ms = range.from_ms; time_ms <= range.to_ms;) {
@@ -225,9 +225,11 @@ static void print_ambiguities(const struct printing *printing, const struct arch
                                ? find_ambiguity(printing, end, &search)
                                : NULL;
         if (next != cause && cause != NULL) {
-            archive_print(printing->archive, ARCHIVE_OUTPUT,
-                          "  ambiguous  %s to %s: %s; use --until SHARD:INDEX\n",
-                          TIME(range.from_ms), TIME(time_ms - 1), cause);
+            PRINT(printing, "  ambiguous  %s to %s: %s; use --until SHARD:INDEX\n",
+                  TIME(range.from_ms), TIME(time_ms - 1), cause);
+            if (is_queried(printing, (struct time_range){range.from_ms, time_ms})) {
+                printing->query->is_flagged = true;
+            }
         }
         range.from_ms = next != cause ? time_ms : range.from_ms;
         cause = next;
@@ -235,24 +237,20 @@ static void print_ambiguities(const struct printing *printing, const struct arch
     }
 }
 
-/* Prints the listed times that restore refuses. After a step back, the ranges overlap. */
+/* Prints the listed times that restore may refuse. After a step back, the ranges overlap. */
 static void check_ranges(struct printing *printing)
 {
     struct timed_point newest = {.point = printing->last};
-    bool is_steady = true;
-    for (uint32_t i = 0; i < printing->count; i++) {
-        is_steady &=
-            printing->stretches[i].leg.step_ms == 0 && !printing->stretches[i].leg.is_skewed;
-    }
-    if (is_steady || printing->listed_count == 0 ||
+    if (printing->listed_count == 0 ||
         !goes_on(printing, !timed_point_read(printing->archive, &newest))) {
         return;
     }
     const struct archive_leg end = archive_leg_of(&newest, NULL);
+    archive_lags_take(&printing->lags, &newest, NULL);
     sort_stable(printing->listed, printing->listed_count, sizeof(*printing->listed),
                 compare_ranges);
     for (uint32_t i = 0; i < printing->listed_count;) {
-        struct range range = printing->listed[i++];
+        struct time_range range = printing->listed[i++];
         for (; i < printing->listed_count && printing->listed[i].from_ms <= range.to_ms; i++) {
             range.to_ms =
                 printing->listed[i].to_ms > range.to_ms ? printing->listed[i].to_ms : range.to_ms;
@@ -273,10 +271,9 @@ static void take_point(struct printing *printing, const struct archive_point *po
     if (point->gap_ms != 0 && printing->first.number != 0) {
         const int64_t beyond_ms = point->gap_ms - printing->last.time_ms;
         end_range(printing, beyond_ms);
-        archive_print(printing->archive, ARCHIVE_OUTPUT, "  gap        %s to %s: %s\n",
-                      TIME(printing->last.clock_ms + beyond_ms),
-                      TIME(archive_point_read_time(printing->archive, point)),
-                      archive_point_gap_cause(point));
+        PRINT(printing, "  gap        %s to %s: %s\n", TIME(printing->last.clock_ms + beyond_ms),
+              TIME(archive_point_read_time(printing->archive, point)),
+              archive_point_gap_cause(point));
     }
     check_step(printing, point);
     if (printing->broken_ms != 0) {
@@ -284,11 +281,17 @@ static void take_point(struct printing *printing, const struct archive_point *po
     }
     printing->first = printing->first.number == 0 ? *point : printing->first;
     printing->last = *point;
+    struct query *query = printing->query;
+    if (query != NULL && !query->is_restorable &&
+        (has_marks(point) ? archive_point_read_time(printing->archive, point) : point->time_ms) <=
+            query->time_ms) {
+        *query->point = *point;
+    }
 }
 
-bool archive_ranges_print(const struct archive_ranges *ranges)
+static bool list_ranges(const struct archive_ranges *ranges, struct query *query)
 {
-    struct printing printing = {.ranges = ranges, .archive = ranges->archive};
+    struct printing printing = {.query = query, .ranges = ranges, .archive = ranges->archive};
     const int64_t kept_from_ms = ranges->kept_from_ms;
     struct archive_points points;
     struct archive_point before = {.time_ms = kept_from_ms};
@@ -325,14 +328,51 @@ bool archive_ranges_print(const struct archive_ranges *ranges)
     end_damage(&printing, ranges->newest_ms);
     check_ranges(&printing);
     if (printing.unchecked.to_ms != 0) {
-        archive_print(ranges->archive, ARCHIVE_OUTPUT,
-                      "  unchecked  %s to %s: version 0.4.0 did not record each shard's clock; if "
-                      "one was set back, use --until SHARD:INDEX\n",
-                      TIME(printing.unchecked.from_ms), TIME(printing.unchecked.to_ms - 1));
+        PRINT(&printing,
+              "  unchecked  %s to %s: version 0.4.0 did not record each shard's clock; if "
+              "one was set back, use --until SHARD:INDEX\n",
+              TIME(printing.unchecked.from_ms), TIME(printing.unchecked.to_ms - 1));
     }
+    if (is_queried(&printing, printing.unchecked)) {
+        query->is_flagged = true;
+    }
+    mem_free(printing.lags.ranges);
     mem_free(printing.stretches);
     mem_free(printing.listed);
     return printing.listed_count > 0;
+}
+
+bool archive_ranges_print(const struct archive_ranges *ranges)
+{
+    return list_ranges(ranges, NULL);
+}
+
+struct lookup {
+    const struct archive *archive;
+    bool has_failed;
+};
+
+static bool skips_damage(void *context, bool has_failed)
+{
+    struct lookup *lookup = context;
+    lookup->has_failed |= has_failed && !archive_is_damaged(lookup->archive);
+    return !lookup->has_failed;
+}
+
+bool archive_ranges_look_up(struct archive *archive, int64_t time_ms, struct archive_point *out)
+{
+    struct lookup lookup = {.archive = archive};
+    struct query query = {.time_ms = time_ms, .point = out};
+    struct archive_ranges ranges = {
+        .archive = archive, .goes_on = skips_damage, .context = &lookup};
+    out->number = 0;
+    if (!archive_ranges_find_bounds(&ranges)) {
+        return false;
+    }
+    (void)list_ranges(&ranges, &query);
+    ARCHIVE_HINT(archive, show_step, NULL);
+    out->number = query.is_restorable && !query.is_flagged ? out->number : 0;
+    return !lookup.has_failed;
 }
 
 bool archive_ranges_find_bounds(struct archive_ranges *ranges)

@@ -31,6 +31,13 @@ MUST_CHECK bool timed_point_read(struct archive *archive, struct timed_point *ou
 /* The time of a point, or its key if that cannot be read. */
 int64_t archive_point_read_time(struct archive *archive, const struct archive_point *point);
 
+/* Whether the mark of the part at that position is over half a second behind the point's time. */
+static inline bool timed_point_is_late(const struct timed_point *timed, uint32_t at)
+{
+    return timed->has_marks &&
+           timed->point.clock_ms - log_time_now(&timed->marks[at]) > LOG_TIME_STEP_MS;
+}
+
 /* The largest step of any shard's clock between two points, or 0. */
 int64_t timed_point_step(const struct timed_point *point, const struct timed_point *later);
 /* Whether any shard has elected a leader between two points. */

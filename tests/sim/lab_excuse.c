@@ -37,8 +37,6 @@ static const struct {
     [EXCUSE_RESTARTING_SURVIVOR] = {"a restarting survivor delayed a replacement", 10},
     [EXCUSE_CLOCK_SKEW] = {"shares ran at different times, within the skew of log clocks", 20},
     [EXCUSE_LOST_MARK] = {"a mark of a removed shard did not reach the others", 10},
-    [EXCUSE_UNLISTED_LAG] = {"a restore refused a listed time, as the shards' clocks differed", 50},
-    [EXCUSE_UNLISTED_STEP] = {"a restore refused a listed time, as a clock was set", 10},
     [EXCUSE_LEADERLESS_COPY] = {"a wiped or rolled back shard had no leader to check", 10},
     [EXCUSE_WAITING_REPLAY] = {"a replay was not compared, because a script awaited a permit", 30},
     [EXCUSE_SPREAD_DAMAGE] = {"a run was cut short, because an altered state had spread", 40},

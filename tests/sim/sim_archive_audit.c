@@ -17,7 +17,6 @@
 #include "archive/archive_snapshot.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "sim/lab_excuse.h"
 
 static bool is_clean(const struct sim_audit *audit)
 {
@@ -208,29 +207,6 @@ static bool is_listed_as(const struct sim_audit *audit, const char *kind, int64_
 
 /* ---- Choices ---- */
 
-/* quorumctl times reads no log, so it cannot list every time that a wrong clock makes unclear. The
- * refusal must then offer points, and those that it names by an index must restore. */
-static bool is_excused(struct sim_audit *audit, const struct archive *refusing)
-{
-    bool has_offers = false;
-    if (refusing->outcome != STORE_REFUSED ||
-        !(audit->has_step || (audit->has_lag && strstr(refusing->error, "is ambiguous") != NULL))) {
-        return false;
-    }
-    for (const char *at = refusing->error; (at = strstr(at + 1, "--until ")) != NULL;
-         has_offers = true) {
-        struct archive_choice choice = {.archive = audit->archive};
-        struct archive_request request = {.has_index = true, .names_shard = true};
-        struct archive_text name;
-        if (sscanf(at, "--until %63[^ ,]", name.text) == 1 &&
-            archive_parse_entry(name.text, &request.group, &request.index)) {
-            expect(audit, archive_choice_make(&choice, &request), choice.archive.error);
-        }
-    }
-    return lab_excuse(audit->run->labs_count > 1 ? EXCUSE_UNLISTED_LAG : EXCUSE_UNLISTED_STEP,
-                      has_offers);
-}
-
 /* Returns the listed point that the choice is, or that it extends. NULL: there is none. */
 static const struct timed_point *choose(struct sim_audit *audit,
                                         const struct archive_request *request, uint64_t *first_cut)
@@ -238,11 +214,11 @@ static const struct timed_point *choose(struct sim_audit *audit,
     struct archive_choice choice = {.archive = audit->archive};
     const struct archive_point *point = &choice.chosen.point;
     audit->run->counts[SIM_ARCHIVE_CHOICES]++;
-    if (!archive_choice_make(&choice, request)) {
-        expect(audit, request->has_time && is_excused(audit, &choice.archive),
-               choice.archive.error);
+    if (!expect(audit, archive_choice_make(&choice, request), choice.archive.error)) {
         return NULL;
     }
+    expect(audit, !choice.is_inexact || audit->has_step || audit->has_lag,
+           "a restore warns of a wrong clock, although all clocks were right");
     *first_cut = point->parts[0].cut;
     for (const struct timed_point *known = audit->points + audit->first;
          known < audit->points + audit->count; known++) {

@@ -77,8 +77,7 @@ const struct ctl_command ctl_command_times = {
             "directory or s3://BUCKET/PREFIX. It reads only the small manifests, so it is\n"
             "quick, and does not notice damaged snapshots or log. quorumctl verify does.\n"
             "In a span that it lists as ambiguous, restore may refuse a time, and then offers\n"
-            "the points that it can mean. Near a clock step or a lagging shard, the log can\n"
-            "show that further times are ambiguous.\n\n"
+            "the points that it can mean. It accepts all other restorable times.\n\n"
             "  --cluster ID           list only this cluster\n"
             "  --encryption-key FILE  the key of an encrypted archive\n",
     .exits = "0 success; 1 a manifest is damaged, or the archive has no point;\n"

@@ -23,12 +23,14 @@ static struct shard {
     uint64_t mark;
     int64_t stamp_error_ms;
     int64_t clock_error_ms;
+    struct buf log;
 } shards[SHARDS];
 static int64_t now_ms;
 static uint64_t number;
 static struct tracks tracks;
 static struct archive_point points[POINTS_MAX];
 static uint32_t count;
+static bool has_writes; /* one follows each mark */
 static struct fixture fixture;
 static struct archive archive;
 
@@ -38,9 +40,12 @@ static void begin(void)
     now_ms = STOPPED_BEGIN_MS;
     number = 1;
     count = 0;
+    has_writes = false;
     for (uint32_t i = 0; i < SHARDS; i++) {
         shards[i] =
-            (struct shard){tracks_add(&tracks, &(struct archive_group){i, {{1}}}, 1), 1, 1, 0, 0};
+            (struct shard){.track = tracks_add(&tracks, &(struct archive_group){i, {{1}}}, 1),
+                           .term = 1,
+                           .mark = 1};
         track_add_snapshot(shards[i].track, &(struct archive_object){.key = 1, .detail = 1});
     }
     fixture_init(&fixture);
@@ -51,15 +56,39 @@ static void begin(void)
 
 static void end(void)
 {
+    for (uint32_t i = 0; i < SHARDS; i++) {
+        buf_deinit(&shards[i].log);
+    }
     tracks_sweep(&tracks, true);
     archive_close(&archive);
     fixture_deinit(&fixture);
 }
 
+/* The payload has space for the header. */
+static void put_entry(struct shard *shard, struct entry_header header, struct buf *payload)
+{
+    header.stamp_ms = now_ms + shard->stamp_error_ms;
+    entry_payload_set_header(payload->bytes, &header);
+    const struct raft_entry entry = {++shard->track->durable, shard->term, RAFT_ENTRY_COMMAND, 0,
+                                     blob_copy(buf_slice(payload))};
+    CU_ASSERT(track_scan(&tracks, shard->track, &entry));
+    entry_run_put(&shard->log, &entry);
+    blob_release(entry.payload);
+    buf_deinit(payload);
+}
+
+static struct buf begin_payload(void)
+{
+    struct buf payload = {0};
+    (void)buf_reserve(&payload, ENTRY_PAYLOAD_HEADER_BYTES);
+    buf_commit(&payload, ENTRY_PAYLOAD_HEADER_BYTES);
+    return payload;
+}
+
 static void put_mark(struct shard *shard)
 {
     struct buf bytes = {0};
-    struct buf payload = {0};
+    struct buf payload = begin_payload();
     struct track *track = shard->track;
     const struct shard_mark mark = {.number = number,
                                     .previous = shard->mark,
@@ -69,18 +98,17 @@ static void put_mark(struct shard *shard)
                                     .shard = track->group.number,
                                     .members = shard == shards ? 3 : 0};
     const struct shard_step step = shard_mark_encode(&mark, &bytes);
-    entry_payload_set_header(
-        buf_reserve(&payload, ENTRY_PAYLOAD_HEADER_BYTES),
-        &(struct entry_header){.kind = ENTRY_SHARD, .stamp_ms = now_ms + shard->stamp_error_ms});
-    buf_commit(&payload, ENTRY_PAYLOAD_HEADER_BYTES);
     shard_step_encode(&step, &payload);
-    const struct raft_entry entry = {++track->durable, shard->term, RAFT_ENTRY_COMMAND, 0,
-                                     blob_copy(buf_slice(&payload))};
-    CU_ASSERT(track_scan(&tracks, track, &entry));
+    put_entry(shard, (struct entry_header){.kind = ENTRY_SHARD}, &payload);
     shard->mark = number;
-    blob_release(entry.payload);
     buf_deinit(&bytes);
-    buf_deinit(&payload);
+    if (has_writes) {
+        payload = begin_payload();
+        static const uint8_t unread_batch[128];
+        buf_append_slice(&payload, slice_of(unread_batch, sizeof(unread_batch)));
+        put_entry(shard, (struct entry_header){.kind = ENTRY_BATCHES, .batches_count = 1},
+                  &payload);
+    }
 }
 
 /* The first shards mark a point every second, and the others are down. */
@@ -170,6 +198,17 @@ static void put_points(void)
     }
 }
 
+static void put_logs(void)
+{
+    for (const struct shard *shard = shards; shard < shards + SHARDS; shard++) {
+        const struct archive_group *group = &shard->track->group;
+        const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, group);
+        const struct archive_span span = {2, shard->track->durable, 1, 0, 1};
+        struct archive_object object;
+        CU_ASSERT(archive_segment_put(&log, group, &span, buf_slice(&shard->log), &object));
+    }
+}
+
 static bool is_refused(int64_t time_ms)
 {
     struct archive_moment moment = {
@@ -204,6 +243,7 @@ static const char *list_times(void)
 /* Tries the times around each mark, and ends the test. */
 static void check_listing(void)
 {
+    put_logs();
     const char *listing = list_times();
     uint32_t refusals = 0;
     for (uint32_t i = 0; i < count * SHARDS * 2; i++) {
@@ -232,10 +272,71 @@ UNIT_TEST(archive_clocks, times_lists_what_steps_make_ambiguous)
 UNIT_TEST(archive_clocks, times_lists_what_a_skew_makes_ambiguous)
 {
     begin();
+    has_writes = true;
     run(0, 0, 10);
     run(0, -7, 3);
     run(0, 0, 4);
     check_listing();
+}
+
+static struct archive_choice choice_made;
+
+static bool restores(int64_t time_ms)
+{
+    choice_made = (struct archive_choice){.archive = archive};
+    return archive_choice_make(&choice_made,
+                               &(struct archive_request){.has_time = true, .unix_ms = time_ms});
+}
+
+UNIT_TEST(archive_clocks, times_lists_what_a_shard_has_yet_to_repeat)
+{
+    begin();
+    has_writes = true;
+    run(0, 0, 5);
+    run(0, -60, 3);
+    has_writes = false;
+    run(0, -60, 1);
+    put_logs();
+    CU_ASSERT(is_listed(list_times(), "  ambiguous", points[1].clock_ms));
+    CU_ASSERT_FALSE(restores(points[1].clock_ms));
+    end();
+}
+
+UNIT_TEST(archive_clocks, times_lists_a_lag_up_to_the_step_that_ends_it)
+{
+    begin();
+    has_writes = true;
+    run(0, -2, 2);
+    run(0, 0, 3);
+    put_logs();
+    CU_ASSERT(is_listed(list_times(), "  ambiguous", points[1].clock_ms));
+    CU_ASSERT_FALSE(restores(points[1].clock_ms));
+    end();
+}
+
+/* No point has the marks between the two steps. */
+UNIT_TEST(archive_clocks, a_listed_time_restores_although_the_log_skips_it)
+{
+    begin();
+    run(0, 0, 2);
+    run(-60, -60, 1);
+    run(60, 60, 1);
+    run(0, 0, 2);
+    const uint64_t skipped_index = points[3].parts[0].cut;
+    points[2] = points[5];
+    points[2].previous = points[1].number;
+    count = 3;
+    points[0].count = points[1].count = points[2].count = 1;
+    put_logs();
+    const int64_t time_ms = points[1].clock_ms + 1500;
+    const char *listing = list_times();
+    CU_ASSERT(is_listed(listing, "  restorable", time_ms) &&
+              !is_listed(listing, "  ambiguous", time_ms));
+    unit_capture_begin();
+    CU_ASSERT(restores(time_ms));
+    EXPECT_TEXT(unit_capture_end().errors, "...a clock may have been wrong...");
+    CU_ASSERT_EQUAL(choice_made.chosen.point.parts[0].cut, skipped_index);
+    end();
 }
 
 /* restore refuses such a time only if the lagging shard has a write then. */
@@ -259,6 +360,7 @@ UNIT_TEST(archive_clocks, times_lists_a_small_lag_only_if_it_lasts)
 UNIT_TEST(archive_clocks, times_lists_what_a_start_with_a_wrong_clock_makes_ambiguous)
 {
     begin();
+    has_writes = true;
     run(0, 0, 3);
     for (uint32_t i = 0; i < SHARDS; i++) {
         shards[i].term++;
