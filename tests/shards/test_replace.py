@@ -176,6 +176,27 @@ def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path)
         await_clean_doctor(cluster.control)
 
 
+def test_an_encrypted_backup_replaces_a_shard_only_with_its_key(build, tmp_path):
+    backup, right, wrong = (tmp_path / name for name in ("backup", "right", "wrong"))
+    for file, digit in ((right, "e"), (wrong, "f")):
+        file.write_text(f"0123456789abcde{digit}" * 4)
+        file.chmod(0o600)
+    with Cluster(build, 2, options=OPTIONS) as cluster:
+        client, keys = cluster.client(), [cluster.key_in(shard, "key") for shard in (0, 1)]
+        client.ask("MSET", keys[0], "saved value", keys[1], "saved value")
+        control(cluster, "backup", backup, "--encryption-key", right)
+        assert b"saved value" not in backup.read_bytes()
+        client.ask("MSET", keys[0], "later", keys[1], "later")
+        [old], [new] = cluster.shards[1], start_waiting(cluster.prepare(1))
+        eventually("the new node registers", lambda: new.shards()["standing"] == "member")
+        old.kill()
+        source = ("--from", backup, "--yes")
+        assert "give its key" in replace(cluster, 1, new, *source, status=4)
+        assert "another key" in replace(cluster, 1, new, *source, "--encryption-key", wrong, status=4)
+        assert "generation 2" in replace(cluster, 1, new, *source, "--encryption-key", right)
+        assert client.ask("MGET", *keys) == [b"later", b"saved value"]
+
+
 def test_an_archive_replaces_shards_while_its_archiver_runs(build, tmp_path):
     archive, secret = tmp_path / "archive", tmp_path / "secret"
     secret.write_text("0123456789abcdef" * 4)
