@@ -269,7 +269,9 @@ static void take_point(struct printing *printing, const struct archive_point *po
         return;
     }
     if (point->gap_ms != 0 && printing->first.number != 0) {
-        const int64_t beyond_ms = point->gap_ms - printing->last.time_ms;
+        /* Another archiver may have published points within the gap. */
+        const int64_t beyond_ms =
+            point->gap_ms > printing->last.time_ms ? point->gap_ms - printing->last.time_ms : 0;
         end_range(printing, beyond_ms);
         PRINT(printing, "  gap        %s to %s: %s\n", TIME(printing->last.clock_ms + beyond_ms),
               TIME(archive_point_read_time(printing->archive, point)),

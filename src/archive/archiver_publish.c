@@ -1,6 +1,8 @@
 /* archiver_publish.c -- see archiver_publish.h. */
 #include "archive/archiver_publish.h"
 
+#include "archive/archiver_resume.h"
+
 bool publish_add_point(struct tracks *tracks, struct archive_point *batch, uint32_t *count)
 {
     if (!tracks_advance(tracks, *count > 0)) {
@@ -62,6 +64,25 @@ bool publish_find_set(struct tracks *tracks, const struct archive_point *batch, 
         }
     }
     return false;
+}
+
+bool publish_is_overtaken(struct archive *archive, const struct archive_point *published,
+                          const struct archive_point *sent, uint32_t count, bool *is_overtaken)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    struct archive_object last;
+    struct archive_point newest = {.number = 0};
+    *is_overtaken = false;
+    /* A repair continues before damaged manifests, so those do not count. */
+    if (!archive_tree_find_last(&tree, UINT64_MAX, &last) ||
+        ((int64_t)last.key > published->time_ms && !resume_find_newest(archive, true, &newest))) {
+        return false;
+    }
+    *is_overtaken = newest.time_ms > published->time_ms;
+    for (uint32_t i = 0; i < count; i++) {
+        *is_overtaken &= newest.time_ms != sent[i].time_ms;
+    }
+    return true;
 }
 
 /* A point whose key follows that of the last by 1 begins a manifest (archive_point.h). */

@@ -1,6 +1,6 @@
 /* archiver_publish.h -- the steps by which an archiver publishes a batch of points.
  *
- * Only publish_batch uses the store, and it does not use the tracks.
+ * The last two functions use the store, and do not use the tracks.
  */
 #ifndef QUORUM_ARCHIVE_ARCHIVER_PUBLISH_H
 #define QUORUM_ARCHIVE_ARCHIVER_PUBLISH_H
@@ -23,6 +23,13 @@ void tracks_end_outdated(struct tracks *tracks, const struct archive_point *comp
 MUST_CHECK bool publish_find_set(struct tracks *tracks, const struct archive_point *batch,
                                  uint32_t count, uint64_t complete_set,
                                  struct archive_point *first);
+
+/* Finds out whether another archiver has continued after the published point. Its points may have
+ * other shards and keys, and would mix with the caller's. sent has the caller's later points that
+ * may have reached the store. */
+MUST_CHECK bool publish_is_overtaken(struct archive *archive, const struct archive_point *published,
+                                     const struct archive_point *sent, uint32_t count,
+                                     bool *is_overtaken);
 
 /* completing is the result of publish_find_set, or NULL. A failed call may be repeated. */
 MUST_CHECK bool publish_batch(struct archive *archive, const struct archive_point *batch,

@@ -37,6 +37,7 @@ static const struct {
     [EXCUSE_RESTARTING_SURVIVOR] = {"a restarting survivor delayed a replacement", 10},
     [EXCUSE_CLOCK_SKEW] = {"shares ran at different times, within the skew of log clocks", 20},
     [EXCUSE_LOST_MARK] = {"a mark of a removed shard did not reach the others", 10},
+    [EXCUSE_EMPTY_SHARD] = {"the last point lacked an empty shard whose mark was 2 s late", 20},
     [EXCUSE_LEADERLESS_COPY] = {"a wiped or rolled back shard had no leader to check", 10},
     [EXCUSE_WAITING_REPLAY] = {"a replay was not compared, because a script awaited a permit", 30},
     [EXCUSE_SPREAD_DAMAGE] = {"a run was cut short, because an altered state had spread", 40},

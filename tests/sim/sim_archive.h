@@ -31,6 +31,9 @@ enum sim_archive_count {
     SIM_ARCHIVE_STEPS,
     SIM_ARCHIVE_CHOICES,
     SIM_ARCHIVE_RESTARTS,
+    SIM_ARCHIVE_REPAIRS,
+    SIM_ARCHIVE_TAKEOVERS,
+    SIM_ARCHIVE_PINNED,
     SIM_ARCHIVE_MERGED,
     SIM_ARCHIVE_EXPIRED,
     SIM_ARCHIVE_COUNTS,
@@ -55,6 +58,8 @@ struct sim_archive {
     uint64_t listed_mark; /* the highest one that a shard of the catalog has begun */
     uint64_t busy_from_ms, busy_until_ms; /* without faults, points must keep forming meanwhile */
     bool is_complete;                     /* the last point must have all changes */
+    /* The archiver publishes each point by itself, and loses no log. Shards are still cut off. */
+    bool keeps_all;
 };
 
 /* A restored point. Its keyspaces are settled. */

@@ -352,6 +352,7 @@ void sim_audit_check_expired(struct sim_audit *audit)
 void sim_audit_check_all(struct sim_audit *audit)
 {
     uint64_t cut;
+    check_change(audit, "");
     for (uint32_t i = audit->first * WAYS; i < audit->count * WAYS && is_clean(audit); i++) {
         choose_near(audit, i / WAYS, i % WAYS);
     }
@@ -366,7 +367,7 @@ void sim_audit_init(struct sim_audit *audit, struct sim_archive *run)
     *audit = (struct sim_audit){.run = run, .keep.count = 1 + prng_below(&run->prng, 3)};
     audit->keep.every_ms = 1 + prng_below(&run->prng, 1000);
     audit->archive = sim_store_init(&audit->store, &run->prng);
-    audit->store.on_change = check_change;
+    audit->store.on_change = run->keeps_all ? NULL : check_change;
     audit->store.context = audit;
 }
 

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "archive/archive_log.h"
+#include "archive/archiver_absence.h"
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
@@ -14,6 +15,7 @@
 #include "replica/replica_internal.h"
 #include "replica/shard/shards.h"
 #include "replica/snapshot/replicated_state.h"
+#include "sim/lab_excuse.h"
 #include "wire/shard/shard_mark.h"
 #include "wire/shard/shard_summary.h"
 
@@ -313,20 +315,43 @@ static void restore_point(struct restoring *restoring, sim_point_visitor *visit,
     restoring->points_count++;
 }
 
-/* A site that was removed, or has never joined, is in no point at the end. One without slots is
- * left out if its clock is ahead. */
+/* A shard without slots and keys is left out if its mark would delay the point's time. */
+static bool is_left_out(const struct restoring *restoring, const struct site *site)
+{
+    const struct replica *replica = site->lab->nodes[0].replica;
+    const struct sim_point *point = &restoring->point;
+    const struct shard_mark *first = &restoring->sites[0].mark;
+    struct shard_mark mark = {.number = 0};
+    for (uint64_t index = site->cut + 1;
+         entry_at(site, index) != NULL &&
+         !(shard_mark_read(entry_at(site, index), &mark) && mark.number >= point->number);
+         index++) {
+    }
+    bool is_allowed = mark.number >= point->number && (first->optional >> mark.shard & 1) != 0 &&
+                      slot_set_count(&shards_state(replica)->owned) == 0;
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        is_allowed &= keyspace_keys_count(replica->keyspace, i) == 0;
+    }
+    for (uint32_t i = first->basis != 0; i < point->count; i++) {
+        const struct shard_mark *other = &restoring->members[i]->mark;
+        is_allowed &=
+            restoring->members[i] != site && ((first->optional >> other->shard & 1) != 0 ||
+                                              mark.time_ms > other->time_ms + ABSENCE_DELAY_MS);
+    }
+    return is_allowed;
+}
+
+/* A site that was removed, or has never joined, is in no point at the end. */
 static void check_last_point(struct restoring *restoring, const struct site *site)
 {
     const struct lab_node *node = &site->lab->nodes[0];
     if (node->replica == NULL || keyspace_level(node->replica->keyspace) < LEVEL_ARCHIVE ||
-        (site != restoring->sites &&
-         (shards_state(node->replica)->standing != SHARD_MEMBER ||
-          (site->mark.number < restoring->point.number &&
-           slot_set_count(&shards_state(node->replica)->owned) == 0)))) {
+        (site != restoring->sites && shards_state(node->replica)->standing != SHARD_MEMBER)) {
         return;
     }
     for (uint64_t index = site->image.meta.index + 1; entry_at(site, index) != NULL; index++) {
-        if (has_commands(entry_at(site, index))) {
+        if (has_commands(entry_at(site, index)) &&
+            !lab_excuse(EXCUSE_EMPTY_SHARD, is_left_out(restoring, site))) {
             fail(restoring, "the last commands are in no point");
             return;
         }

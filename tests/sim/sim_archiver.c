@@ -3,6 +3,8 @@
  * It goes through the finished run in rounds, and sees what was committed by the time of each. It
  * only chooses when to upload, publish, merge and expire. Shards are out of its reach for some
  * rounds, and lose log. After a failed request, it either tries again or restarts from the store.
+ * Some restarts are repairs, which trust no earlier snapshot. A standby may take over, after which
+ * the suspended archiver runs one more round with its outdated session.
  */
 #include "sim/sim_archive_internal.h"
 
@@ -37,6 +39,7 @@ struct archiving {
     struct archive archive;
     struct feed feeds[SIM_ARCHIVE_SITES];
     bool has_faults;
+    bool has_cuts;  /* shards may be out of its reach */
     bool is_ending; /* it begins no further set */
     double now_ms;
     uint16_t tag;
@@ -44,6 +47,8 @@ struct archiving {
     /* A restart loses this. */
     struct archiving_session {
         bool is_loaded;
+        bool is_repairing;
+        bool is_alone; /* no other archiver can have published since its last batch */
         struct tracks tracks;
         struct archive_point published;
         struct archive_point merged;
@@ -87,26 +92,44 @@ static void end_session(struct archiving *self)
     self->session = (struct archiving_session){.is_loaded = false};
 }
 
+static void begin_repair(struct archiving *self)
+{
+    const uint64_t set = self->session.set + 1;
+    end_session(self);
+    self->session = (struct archiving_session){.is_repairing = true, .set = set, .oldest_set = set};
+    self->audit->run->counts[SIM_ARCHIVE_REPAIRS]++;
+}
+
+/* Another archiver may have completed a set. */
+static bool read_sets(struct archiving *self)
+{
+    const struct archive_tree sets = archive_tree_of(&self->archive, ARCHIVE_SETS, NULL);
+    struct archive_object newest;
+    if (!archive_tree_find_last(&sets, UINT64_MAX, &newest)) {
+        return false;
+    }
+    self->session.complete_set = max_u64(self->session.complete_set, newest.key);
+    self->session.set = max_u64(self->session.set, newest.key);
+    return true;
+}
+
 static bool load_session(struct archiving *self)
 {
     struct archiving_session *session = &self->session;
     struct archive *archive = &self->archive;
-    const struct archive_tree sets = archive_tree_of(archive, ARCHIVE_SETS, NULL);
     struct archive_object oldest;
-    struct archive_object newest;
-    if (!archive_set_find_oldest(archive, &oldest) ||
-        !archive_tree_find_last(&sets, UINT64_MAX, &newest) ||
-        !resume_find_newest(archive, false, &session->published) ||
-        !resume_publish_set(archive, &session->published)) {
+    if (!read_sets(self) || !archive_set_find_oldest(archive, &oldest) ||
+        !resume_find_newest(archive, session->is_repairing, &session->published) ||
+        !(session->is_repairing || resume_publish_set(archive, &session->published))) {
         return false;
     }
     session->published.clock_ms = archive_point_read_time(archive, &session->published);
-    resume_after(&session->tracks, &session->published, newest.key);
-    session->oldest_set = oldest.key;
-    session->set = session->complete_set = newest.key;
+    resume_after(&session->tracks, &session->published,
+                 max_u64(session->oldest_set, session->complete_set));
+    session->oldest_set = max_u64(session->oldest_set, oldest.key);
     session->is_loaded = true;
-    return archive_sweep(archive,
-                         &(struct archive_sweep){.from_set = newest.key, .includes_others = true});
+    return archive_sweep(archive, &(struct archive_sweep){.from_set = session->complete_set,
+                                                          .includes_others = true});
 }
 
 static bool resume_feed(struct archiving *self, struct feed *feed)
@@ -203,6 +226,15 @@ static bool snapshot_if_due(struct archiving *self, struct feed *feed)
     if (track_begins_set(track, self->session.set) ? has_fault(self, 6) : !has_fault(self, 12)) {
         return true;
     }
+    if (!read_sets(self)) {
+        return false;
+    }
+    const struct archive_part *pin =
+        archive_point_group_part(&self->session.tracks.pinned, &track->group);
+    if (pin != NULL && pin->idle_from == 0 && newest != NULL && newest->key <= pin->cut &&
+        track_begins_set(track, self->session.set)) {
+        return upload_snapshot(self, track, pin->cut);
+    }
     uint64_t index = max_u64(track->durable, newest == NULL ? 0 : newest->key);
     if (newest != NULL || has_fault(self, 4)) {
         struct shard_mark mark;
@@ -271,8 +303,30 @@ static bool survives(struct archiving *self)
         return true;
     }
     self->audit->run->counts[SIM_ARCHIVE_RESTARTS]++;
-    end_session(self);
+    if (self->session.complete_set != 0 && has_fault(self, 4)) {
+        begin_repair(self);
+    } else {
+        end_session(self);
+    }
     return false;
+}
+
+/* False: the session has ended. */
+static bool may_publish(struct archiving *self)
+{
+    struct archiving_session *session = &self->session;
+    bool is_overtaken = false;
+    while (!session->is_alone &&
+           !publish_is_overtaken(&self->archive, &session->published, NULL, 0, &is_overtaken)) {
+        if (!survives(self)) {
+            return false;
+        }
+    }
+    session->is_alone = true;
+    if (is_overtaken) {
+        end_session(self);
+    }
+    return !is_overtaken;
 }
 
 static bool publish_points(struct archiving *self)
@@ -282,15 +336,21 @@ static bool publish_points(struct archiving *self)
     for (;;) {
         struct archive_point first;
         uint32_t count = 0;
-        while (count < BATCH_POINTS && publish_add_point(tracks, self->batch, &count)) {
+        while (count < (self->audit->run->keeps_all ? 1 : BATCH_POINTS) &&
+               publish_add_point(tracks, self->batch, &count)) {
         }
         struct track *unscanned = tracks_find_unscanned(tracks);
         if (count == 0 && (unscanned == NULL || !read_marks(self, unscanned))) {
             tracks_sweep(tracks, false);
             return unscanned == NULL;
         }
+        if (count > 0 && !may_publish(self)) {
+            return true;
+        }
         const bool completes =
             publish_find_set(tracks, self->batch, count, session->complete_set, &first);
+        self->audit->run->counts[SIM_ARCHIVE_PINNED] +=
+            completes && first.number == tracks->pinned.number;
         while (!publish_batch(&self->archive, self->batch, count, completes ? &first : NULL)) {
             if (!survives(self)) {
                 return true;
@@ -353,6 +413,12 @@ static bool try_round(struct archiving *self)
     if (session->set == session->complete_set &&
         (session->set == 0 || (!self->is_ending && draw_below(self, 3) == 0))) {
         session->set += 1 + draw_below(self, 3 * self->audit->keep.every_ms);
+        /* The logs are already written, so the newest point stands in for that of a set's mark. */
+        const bool pins = session->tracks.newest.set == session->complete_set &&
+                          !archive_point_reuses_first(&session->tracks.newest) &&
+                          draw_below(self, 2) == 0;
+        session->tracks.pinned =
+            pins ? session->tracks.newest : (struct archive_point){.number = 0};
     }
     /* The threads run in any order, so retention may also come before the uploads. */
     is_done = is_done && (!has_fault(self, 2) || expire_sets(self));
@@ -386,7 +452,7 @@ static void reveal(struct feed *feed, uint32_t site, uint64_t committed)
 /* Points can then reuse a part of shard 0. That state is rare, so it gets a round for each mark. */
 static bool is_first_drained(const struct archiving *self)
 {
-    return self->has_faults && self->feeds[0].basis != 0;
+    return self->has_cuts && self->feeds[0].basis != 0;
 }
 
 static bool is_cut_off_next(struct archiving *self, const struct feed *feed)
@@ -395,8 +461,10 @@ static bool is_cut_off_next(struct archiving *self, const struct feed *feed)
         (feed != self->feeds || self->session.published.parts[0].mark.basis != feed->basis)) {
         return false;
     }
-    return feed->is_cut_off != (is_first_drained(self) ? has_fault(self, feed->is_cut_off ? 5 : 1)
-                                                       : has_fault(self, feed->is_cut_off ? 3 : 6));
+    const uint64_t one_in = is_first_drained(self)
+                                ? (feed->is_cut_off ? 5 : 1)
+                                : (feed->is_cut_off || self->audit->run->keeps_all ? 3 : 6);
+    return feed->is_cut_off != (draw_below(self, one_in) == 0);
 }
 
 /* Without a birth, the round sees the whole logs. */
@@ -405,7 +473,7 @@ static void run_round(struct archiving *self, const struct sim_mark_birth *birth
     for (uint32_t i = 0; i < self->audit->run->labs_count; i++) {
         struct feed *feed = &self->feeds[i];
         reveal(feed, i, birth == NULL ? UINT64_MAX : birth->committed[i]);
-        feed->is_cut_off = birth != NULL && is_cut_off_next(self, feed);
+        feed->is_cut_off = birth != NULL && self->has_cuts && is_cut_off_next(self, feed);
     }
     if (self->audit->run->sim->lab.failures == 0 && !try_round(self)) {
         (void)survives(self);
@@ -437,22 +505,59 @@ static uint64_t find_left_index(const struct lab *lab)
     return index;
 }
 
+/* Returns the suspended archiver. The given one continues as the standby that has taken over. */
+static struct archiving *suspend(struct archiving *self)
+{
+    struct archiving *suspended = memcpy(mem_alloc(sizeof(*self)), self, sizeof(*self));
+    for (uint32_t i = 0; i < SIM_ARCHIVE_SITES; i++) {
+        self->feeds[i].track = NULL;
+    }
+    self->session = (struct archiving_session){.is_loaded = false};
+    self->tag += 2 * SIM_ARCHIVE_SITES * ARCHIVE_TAG_STEP;
+    self->audit->run->counts[SIM_ARCHIVE_TAKEOVERS]++;
+    return suspended;
+}
+
+static void run_rounds(struct archiving *self)
+{
+    const struct sim_archive *run = self->audit->run;
+    struct archiving *suspended = NULL;
+    for (uint64_t at = 0; at < run->births_count;) {
+        const struct sim_mark_birth *birth = &run->births[at++];
+        /* A restarted archiver has no lease, so it would wait on standby instead. */
+        suspended = suspended == NULL && self->session.is_loaded && has_fault(self, 12)
+                        ? suspend(self)
+                        : suspended;
+        run_round(self, birth);
+        at += is_first_drained(self) || run->keeps_all
+                  ? 0
+                  : draw_below(self, 1 + 2 * run->births_count / ROUNDS);
+        if (suspended != NULL && (at >= run->births_count || has_fault(self, 2))) {
+            suspended->is_ending = true;
+            suspended->session.is_alone = false;
+            run_round(suspended, birth);
+            end_session(suspended);
+            mem_free(suspended);
+            suspended = NULL;
+        }
+    }
+}
+
 void sim_archiver_run(struct sim_audit *audit)
 {
     struct sim_archive *run = audit->run;
     struct archiving *self = mem_alloc_zeroed(1, sizeof(*self));
     self->audit = audit;
     self->archive = audit->archive;
-    self->has_faults = !run->sim->is_faultless;
+    self->has_faults = !run->sim->is_faultless && !run->keeps_all;
+    self->has_cuts = !run->sim->is_faultless;
+    self->is_ending = run->keeps_all;
     for (uint32_t i = 0; i < run->labs_count; i++) {
         self->feeds[i].lab = run->labs[i];
         self->feeds[i].left_index = i == 0 ? UINT64_MAX : find_left_index(run->labs[i]);
     }
     audit->store.fails_one_in = self->has_faults ? 8 + draw_below(self, 40) : 0;
-    for (uint64_t at = 0; at < run->births_count; at++) {
-        run_round(self, &run->births[at]);
-        at += is_first_drained(self) ? 0 : draw_below(self, 1 + 2 * run->births_count / ROUNDS);
-    }
+    run_rounds(self);
     run_round(self, NULL);
     audit->store.fails_one_in = 0;
     self->has_faults = false;

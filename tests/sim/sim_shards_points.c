@@ -196,7 +196,7 @@ static void check_transaction(const struct checking *checking, const char *line)
     }
 }
 
-void sim_crowd_check_points(struct sim_crowd *crowd)
+static void check_archive(struct sim_crowd *crowd)
 {
     struct checking checking = {.crowd = crowd};
     struct buf history = {0};
@@ -213,4 +213,14 @@ void sim_crowd_check_points(struct sim_crowd *crowd)
     }
     buf_deinit(&history);
     mem_free(checking.arrivals);
+}
+
+/* The faults of the first archive cost it many points, and rare states with them. */
+void sim_crowd_check_points(struct sim_crowd *crowd)
+{
+    check_archive(crowd);
+    if (crowd->sim->lab.failures == 0) {
+        crowd->world->archive.keeps_all = true;
+        check_archive(crowd);
+    }
 }

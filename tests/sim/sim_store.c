@@ -39,7 +39,9 @@ static void report_change(struct sim_store *store, const char *name)
 {
     const uint64_t fails_one_in = store->fails_one_in;
     store->fails_one_in = 0;
-    store->on_change(store->context, name);
+    if (store->on_change != NULL) {
+        store->on_change(store->context, name);
+    }
     store->fails_one_in = fails_one_in;
 }
 

@@ -28,7 +28,7 @@ struct sim_store {
     void *context;
 };
 
-/* Returns an archive in the empty store. The caller sets on_change. */
+/* Returns an archive in the empty store. The caller may set on_change. */
 struct archive sim_store_init(struct sim_store *store, struct prng *prng);
 void sim_store_deinit(struct sim_store *store);
 

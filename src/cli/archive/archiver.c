@@ -383,6 +383,7 @@ static void check_cluster(struct watch *watch)
     watch->led_ms = watch->reported_ms = begun_ms;
     archiver_relieve(&watch->complaint, "shard 0 has a leader again");
     archiver_lock(archiver);
+    archiver->session.is_alone &= answer == 1 && archiver_has_lease(archiver);
     archiver->confirmed_ms = begun_ms;
     archiver_unlock_changed(archiver);
     /* In an outage, the first refusal may be due to a standby that is about to decline. */
@@ -553,9 +554,15 @@ static enum ctl_exit watch_cluster(struct watch *watch)
         failure = archiver->failure;
         const bool repairs =
             archiver->session.is_damaged && archiver_now_ms() >= archiver->repairs.due_ms;
+        const bool is_overtaken = archiver->session.is_overtaken;
         archiver_unlock(archiver);
         if (repairs) {
             start_afresh(watch);
+        } else if (is_overtaken) {
+            archiver_say(
+                "another archiver has published newer points, so this one discards its own");
+            stop_session(watch);
+            watch->led_ms = archiver_now_ms();
         }
     }
     if (failure == CTL_OK && has_session(watch)) {

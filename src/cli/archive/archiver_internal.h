@@ -106,11 +106,13 @@ struct archiver {
         struct shard_id cluster; /* zero: there is no session */
         bool is_loaded;          /* the fields below have been read from the archive */
         bool is_draining;
-        bool is_damaged;       /* the newest point is, so a new session has to start afresh */
-        bool is_unreadable;    /* a restore would fail on the archive's ID */
-        bool is_repairing;     /* this is that new session, and it has no point yet */
-        bool awaits_check;     /* this is that new session, and no check has passed yet */
-        bool is_held_up;       /* changes have waited too long for a point */
+        bool is_damaged;    /* the newest point is, so a new session has to start afresh */
+        bool is_unreadable; /* a restore would fail on the archive's ID */
+        bool is_repairing;  /* this is that new session, and it has no point yet */
+        bool awaits_check;  /* this is that new session, and no check has passed yet */
+        bool is_held_up;    /* changes have waited too long for a point */
+        bool is_alone;      /* it has held the lease since it last looked for other points */
+        bool is_overtaken;  /* another archiver has published points, so this session has to end */
         uint64_t publications; /* of batches of points */
         double looked_ms;      /* when the publisher last looked for a point */
         double hurry_until_ms; /* a new snapshot waits for its point */
@@ -131,6 +133,12 @@ struct archiver {
 static inline double archiver_now_ms(void)
 {
     return ctl_clock_ms(CLOCK_MONOTONIC);
+}
+
+/* With the lock held. The leader grants the lease for three seconds. */
+static inline bool archiver_has_lease(const struct archiver *archiver)
+{
+    return archiver_now_ms() < archiver->confirmed_ms + 3000;
 }
 
 /* The time between two scheduled sets. */

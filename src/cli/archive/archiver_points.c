@@ -246,6 +246,25 @@ static void say_news(const struct archive_point *before, const struct archive_po
     }
 }
 
+/* A standby may have taken over while this archiver was suspended or cut off. */
+static bool may_publish(struct archiver *archiver, struct archive *archive,
+                        const struct archive_point *sent, uint32_t count)
+{
+    struct archiver_session *session = &archiver->session;
+    bool is_overtaken = false;
+    archiver_lock(archiver);
+    const bool is_alone = session->is_alone && archiver_has_lease(archiver);
+    session->is_alone = true;
+    archiver_unlock(archiver);
+    const bool is_read =
+        is_alone || publish_is_overtaken(archive, &session->published, sent, count, &is_overtaken);
+    archiver_lock(archiver);
+    session->is_alone &= is_read && !is_overtaken;
+    session->is_overtaken = is_overtaken;
+    archiver_unlock(archiver);
+    return is_read ? !is_overtaken : archiver_note_store(archiver, archive, false);
+}
+
 static bool publish(struct archiver *archiver, struct archive *archive,
                     const struct archive_point *batch, uint32_t count)
 {
@@ -287,7 +306,13 @@ void *archiver_publish(void *context)
     }
     while (!archiver_is_stopping()) {
         const uint32_t count = collect(archiver, &archive, batch);
-        while (count > 0 && !archiver_is_stopping() && !publish(archiver, &archive, batch, count)) {
+        for (uint32_t sent = 0; count > 0 && !archiver_is_stopping();) {
+            if (may_publish(archiver, &archive, batch, sent)) {
+                if (publish(archiver, &archive, batch, count)) {
+                    break;
+                }
+                sent = count;
+            }
             archiver_pause(archiver, ARCHIVER_TICK_MS);
         }
     }

@@ -1,6 +1,7 @@
 /* test_archive_point.c -- the invariants of a point, and manifests that break them. */
 #include "archive/archive_point.h"
 
+#include "archive/archiver_publish.h"
 #include "archive/archiver_resume.h"
 #include "lib/unit.h"
 #include "sim/sim_store.h"
@@ -38,19 +39,12 @@ UNIT_TEST(archive_point, has_its_numbers_in_order)
     CHECK_INVALID(parts[1].mark.time.offset_ms, INT64_MIN);
 }
 
-static void ignore_change(void *context, const char *name)
-{
-    (void)context;
-    (void)name;
-}
-
 /* This store compares no hash, so each altered byte reaches the decoder. */
 UNIT_TEST(archive_point, an_altered_manifest_gives_an_error_or_a_valid_point)
 {
     struct sim_store store;
     struct archive archive = sim_store_init(&store, NULL);
     struct archive_point point;
-    store.on_change = ignore_change;
     CU_ASSERT_FATAL(archive_points_put(&archive, &sound, 1));
     struct buf *manifest = &store.objects[0].bytes;
     for (size_t bit = 0; bit < 8 * buf_size(manifest); bit++) {
@@ -69,9 +63,23 @@ UNIT_TEST(archive_point, a_restart_publishes_the_point_of_an_unfinished_set)
     struct sim_store store;
     struct archive archive = sim_store_init(&store, NULL);
     struct archive_point newest = {.number = 4, .time_ms = 50};
-    store.on_change = ignore_change;
     CU_ASSERT(archive_set_put(&archive, &sound) && resume_publish_set(&archive, &newest) &&
               newest.number == 5);
     CU_ASSERT(resume_find_newest(&archive, false, &newest) && newest.number == 5);
+    sim_store_deinit(&store);
+}
+
+UNIT_TEST(archive_point, only_a_sound_point_of_another_archiver_overtakes_a_session)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    const struct archive_point earlier = {.number = 4, .time_ms = 50};
+    bool is_overtaken;
+    CU_ASSERT_FATAL(archive_points_put(&archive, &sound, 1));
+    CU_ASSERT(publish_is_overtaken(&archive, &earlier, NULL, 0, &is_overtaken) && is_overtaken);
+    CU_ASSERT(publish_is_overtaken(&archive, &earlier, &sound, 1, &is_overtaken) && !is_overtaken);
+    CU_ASSERT(publish_is_overtaken(&archive, &sound, NULL, 0, &is_overtaken) && !is_overtaken);
+    store.objects[0].bytes.bytes[0] ^= 1;
+    CU_ASSERT(publish_is_overtaken(&archive, &earlier, NULL, 0, &is_overtaken) && !is_overtaken);
     sim_store_deinit(&store);
 }

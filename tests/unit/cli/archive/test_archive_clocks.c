@@ -422,6 +422,15 @@ UNIT_TEST(archive_clocks, times_lists_what_one_log_repeats_between_two_points)
     end();
 }
 
+UNIT_TEST(archive_clocks, the_gap_of_one_archiver_hides_no_point_of_another)
+{
+    begin();
+    run(0, 0, 4);
+    points[3].gap_ms = points[0].time_ms;
+    CU_ASSERT(is_listed(list_times(), "  restorable", points[2].clock_ms));
+    end();
+}
+
 /* ---- Points without an absent shard ---- */
 
 static bool is_chosen_by_index(const struct archive_point *point, uint32_t shard)
