@@ -46,14 +46,14 @@ static int64_t end_of(const struct archive_leg *leg)
 /* Adds the times that a shard's clock shows again between two marks, after it was set back. */
 static void add_repeats(struct archive_lags *lags, struct shard_lag *lag,
                         const struct archive_leg *leg, const struct log_time *mark,
-                        const struct log_time *next, uint64_t number)
+                        const struct log_time *next)
 {
     const int64_t step_ms = log_time_step(mark->offset_ms, next->offset_ms);
     add_range(lags, lag->step_number, log_time_now(mark),
               earlier_of(log_time_now(next) - step_ms, lag->repeats_to_ms));
     if (step_ms < 0) {
         lag->repeats_to_ms = later_of(lag->repeats_to_ms, end_of(leg));
-        lag->step_number = number;
+        lag->step_number = leg->number;
     }
     add_range(lags, lag->step_number, log_time_now(mark) + step_ms,
               earlier_of(log_time_now(next), lag->repeats_to_ms));
@@ -71,7 +71,7 @@ static void take_shard(struct archive_lags *lags, const struct archive_leg *leg,
     const bool is_late = part != NULL && timed_point_is_late(later, next);
     struct shard_lag *lag = &lags->shards[group->number];
     if (part != NULL) {
-        add_repeats(lags, lag, leg, &point->marks[at], &later->marks[next], later->point.number);
+        add_repeats(lags, lag, leg, &point->marks[at], &later->marks[next]);
     } else {
         add_range(lags, lag->step_number, log_time_now(&point->marks[at]), lag->repeats_to_ms);
     }

@@ -10,6 +10,7 @@ struct archive_leg archive_leg_of(const struct timed_point *point, const struct 
                               .from_earliest_ms = point->earliest_ms,
                               .to_earliest_ms = (later == NULL ? point : later)->earliest_ms};
     if (later != NULL) {
+        leg.number = later->point.number;
         leg.step_ms = timed_point_step(point, later);
         leg.has_election = timed_point_has_election(point, later);
         leg.is_one_log = point->point.count == 1;

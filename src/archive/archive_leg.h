@@ -21,6 +21,7 @@ struct archive_leg {
     int64_t to_earliest_ms;
     int64_t span_ms; /* how long it really took */
     int64_t step_ms;
+    uint64_t number; /* of its last point */
     bool has_election;
     bool is_one_log; /* a restore can end at any entry within it */
     bool is_skewed;

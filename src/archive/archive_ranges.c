@@ -10,12 +10,6 @@
     ((printing)->query != NULL ? (void)0                                                           \
                                : archive_print((printing)->archive, ARCHIVE_OUTPUT, __VA_ARGS__))
 
-/* Consecutive legs with the same clocks. */
-struct stretch {
-    struct archive_leg leg;
-    uint64_t number; /* of its last point */
-};
-
 /* What the listing has for one time. */
 struct query {
     int64_t time_ms;
@@ -36,7 +30,7 @@ struct printing {
     struct time_range
         unchecked; /* the walk cannot find all steps of single shards in these times */
     struct archive_lags lags;
-    struct stretch *stretches;
+    struct archive_leg *stretches; /* each joins consecutive legs with the same clocks */
     uint32_t count;
     uint32_t capacity;
     uint32_t passed; /* the steps of the stretches before this one are printed */
@@ -124,18 +118,19 @@ static void add_leg(struct printing *printing, const struct timed_point *point,
                     const struct timed_point *later)
 {
     const struct archive_leg leg = archive_leg_of(point, later);
-    struct stretch *last = printing->count == 0 ? NULL : &printing->stretches[printing->count - 1];
+    struct archive_leg *last =
+        printing->count == 0 ? NULL : &printing->stretches[printing->count - 1];
     archive_lags_take(&printing->lags, point, later);
-    if (last != NULL && can_join(&last->leg, &leg)) {
-        last->leg.to_ms = leg.to_ms;
-        last->leg.to_earliest_ms = leg.to_earliest_ms;
-        last->leg.span_ms += leg.span_ms;
+    if (last != NULL && can_join(last, &leg)) {
+        last->to_ms = leg.to_ms;
+        last->to_earliest_ms = leg.to_earliest_ms;
+        last->span_ms += leg.span_ms;
         last->number = later->point.number;
         return;
     }
     printing->stretches =
         mem_grow(printing->stretches, printing->count, &printing->capacity, sizeof(*last));
-    printing->stretches[printing->count++] = (struct stretch){leg, later->point.number};
+    printing->stretches[printing->count++] = leg;
 }
 
 static bool has_marks(const struct archive_point *point)
@@ -178,8 +173,8 @@ static void check_step(struct printing *printing, const struct archive_point *po
     for (; printing->passed < printing->count &&
            printing->stretches[printing->passed].number <= point->number;
          printing->passed++) {
-        if (printing->stretches[printing->passed].leg.step_ms != 0) {
-            print_step(printing, printing->stretches[printing->passed].leg.step_ms);
+        if (printing->stretches[printing->passed].step_ms != 0) {
+            print_step(printing, printing->stretches[printing->passed].step_ms);
         }
     }
 }
@@ -197,8 +192,8 @@ static const char *find_ambiguity(const struct printing *printing, const struct 
 {
     uint64_t number = UINT64_MAX; /* of the point that ends the stretch with the time */
     for (uint32_t i = 0; i < printing->count; i++) {
-        const struct stretch *stretch = &printing->stretches[i];
-        number = leg_search_take(search, &stretch->leg).is_hit ? stretch->number : number;
+        const struct archive_leg *stretch = &printing->stretches[i];
+        number = leg_search_take(search, stretch).is_hit ? stretch->number : number;
     }
     number = leg_search_take(search, end).is_hit ? UINT64_MAX : number;
     if (!search->is_skewed && search->count == 0 && search->skip_ms != 0) {

@@ -116,6 +116,20 @@ def test_a_standby_takes_over_and_both_may_write(new_cluster, archive):
     assert_is_whole(archive, cluster)
 
 
+def test_a_suspended_archiver_continues_after_the_points_of_its_standby(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    first = archive.follow(cluster)
+    first.wait_for_set()
+    first.process.send_signal(signal.SIGSTOP)
+    second = archive.follow(cluster)
+    archive.catch_up(cluster)
+    second.stop()
+    first.process.send_signal(signal.SIGCONT)
+    write(cluster, "afterwards")
+    first.wait_for_log("continuing after the point")
+    assert_is_whole(archive, cluster)
+
+
 def test_it_follows_leaders_and_members(new_cluster, archive):
     cluster = new_cluster(nodes=[3, 1, 1])
     named = cluster.leader()
