@@ -63,6 +63,7 @@ static const struct row {
     [CTL_OPTION_UNTIL] = {"--until", 0, TEXT, offsetof(struct ctl_options, until)},
     [CTL_OPTION_LOG] = {"--log", 0, TEXT, offsetof(struct ctl_options, log)},
     [CTL_OPTION_NEW_SHARD] = {"--shard", 0, TEXT, offsetof(struct ctl_options, new_shard)},
+    [CTL_OPTION_PASSWORDS] = {"--passwords", 0, TEXT, offsetof(struct ctl_options, passwords)},
     [CTL_OPTION_FROM_BACKUP] = {"--from", 0, TEXT, offsetof(struct ctl_options, backup)},
     [CTL_OPTION_RDB_VERSION] = {"--rdb-version", 0, NUMBER,
                                 offsetof(struct ctl_options, rdb_version)},

@@ -48,6 +48,7 @@ enum ctl_option {
     CTL_OPTION_UNTIL,
     CTL_OPTION_LOG,
     CTL_OPTION_NEW_SHARD,
+    CTL_OPTION_PASSWORDS,
     CTL_OPTION_FROM_BACKUP, /* --from, too */
     CTL_OPTION_RDB_VERSION,
     CTL_OPTION_OMIT,
@@ -74,6 +75,7 @@ enum ctl_option {
     CTL_OPTION_INSECURE,
     CTL_OPTIONS_COUNT
 };
+_Static_assert(CTL_OPTIONS_COUNT <= 64, "each option needs a bit");
 
 #define CTL_BIT(option) (UINT64_C(1) << (option))
 /* What every command takes that asks a node. */
@@ -123,6 +125,7 @@ struct ctl_options {
     const char *until;
     const char *log;
     const char *new_shard;
+    const char *passwords;
     const char *backup;
     uint64_t rdb_version;
     char omit[CTL_LIST_BYTES]; /* the values of each --omit, joined by commas; empty: none */

@@ -60,7 +60,9 @@ class Operator:
 
     def apply(self, command: str) -> None:
         """Runs a command, and then the commands that it prints."""
-        printed = self.run(command)
+        self.run_printed(self.run(command))
+
+    def run_printed(self, printed: str) -> None:
         self.run("\n".join(line for line in printed.splitlines() if line.startswith("    ") and "doctor" not in line))
         self.await_health()
 

@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -17,7 +18,7 @@ FROM {base}
 RUN apt-get update && apt-get install -y --no-install-recommends systemd dbus openssh-server openssh-client sudo \\
     adduser ca-certificates curl redis-tools socat prometheus haproxy python3-redis {libraries} && \\
     systemctl disable prometheus haproxy && \\
-    rm -f /etc/apt/sources.list /etc/apt/sources.list.d/* && useradd -m -s /bin/bash ops && \\
+    rm -f /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/*_* && useradd -m -s /bin/bash ops && \\
     echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops
 USER ops
 RUN ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519 && cp ~/.ssh/id_ed25519.pub ~/.ssh/authorized_keys && \\
@@ -28,6 +29,7 @@ CMD ["/lib/systemd/systemd"]
 
 
 def docker(*words: object, text: str = "") -> str:
+    print(time.strftime("%X"), words[0], repr(str(words[-1]))[:150], flush=True)
     done = subprocess.run(["docker", *map(str, words)], input=text, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"docker {words} {text}\n{done.stdout}{done.stderr}"
     return done.stdout
@@ -63,8 +65,11 @@ class Machines:
                "--opt=com.docker.network.bridge.inhibit_ipv4=true", self.network)
         return self
 
-    def __exit__(self, *_: object) -> None:
-        for host in list(self.running):
+    def __exit__(self, failure: object, *_: object) -> None:
+        for host in sorted(self.running):
+            if failure:
+                print(f"The journal of {host}:", flush=True)
+                subprocess.run(["docker", "exec", self.name(host), "journalctl", "-n", "60", "-u", "quorum*"], check=False)
             self.destroy(host)
         docker("network", "rm", self.network)
 

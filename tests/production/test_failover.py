@@ -30,7 +30,13 @@ def test_each_machine_is_frozen_and_killed(build, package, shards):
 def test_a_shard_and_a_machine_are_removed_and_added_again(build, package, shards):
     with deploy(build, package, shards) as operator:
         application = Application(operator)
-        operator.change("Remove a shard")
+        printed = operator.run("quorumctl init remove-shard 1")
+        operator.machines.run(HOSTS[2], "sudo systemctl stop quorum@1")
+        refusals = operator.run(f"""(for host in {HOSTS[1]} {HOSTS[2]}; do
+            scp deployment/retire-shard.sh $host: && ssh $host 'sudo ./retire-shard.sh 1 || sudo ls /var/lib/quorum/1/raft.db' 2>&1 &
+            done; wait)""")
+        assert refusals.count("may still be in use") == refusals.splitlines().count("/var/lib/quorum/1/raft.db") == 2
+        operator.run_printed(printed)
         assert members(operator) == [HOSTS] * 2
         operator.run(f"! ssh {HOSTS[0]} systemctl is-enabled quorum@1")
         operator.change("Add a shard on the same")

@@ -77,7 +77,7 @@ def test_an_application_writes_while_a_rebuilt_deployment_changes_its_ca(build, 
 def test_a_restore_onto_mounted_disks_keeps_the_present_passwords(build, package, shards):
     with deploy(build, package, shards) as operator:
         operator.write_data()
-        if shards > 1:  # The first machine must not wait for this shard, which the second restores.
+        if shards > 1:  # The second machine restores this shard.
             operator.apply(f"quorumctl init add-shard {' '.join(HOSTS[1:])}")
         old = {user: password(operator, user) for user in ("default", "app", "archiver")}
         operator.apply("quorumctl init change-password admin")
@@ -94,8 +94,17 @@ def test_a_restore_onto_mounted_disks_keeps_the_present_passwords(build, package
                 sudo mount --bind $disk $disk; sudo mkdir -m 700 $disk/lost+found; done""")
         assert "--set-aside" in operator.machines.run(HOSTS[0], "! sudo /etc/quorum-deployment/install.sh --restore 2>&1")
         operator.follow("When all machines", 0)
+        printed = operator.machines.run(HOSTS[0], """echo data /usr/games | sudo tee -a /etc/quorum/0.conf
+            sudo /etc/quorum-deployment/install.sh --restore 2>&1 || stat -c %U /usr/games
+            sudo sed -i '$d' /etc/quorum/0.conf""")
+        assert "cannot write /usr/games" in printed and printed.endswith("root\n")
         operator.replacements["--restore"] = f"--restore --until {point}"
-        operator.follow("When all machines", 1)
+        if shards > 1:  # This shard must have the passwords even while shard 0 does not run.
+            operator.follow("When all machines", 1, HOSTS[1])
+            login = f"redis-cli --tls --cacert deployment/ca.crt -h {HOSTS[1]} -p {6379 + shards} AUTH app"
+            operator.eventually(f"{login} $password | grep -x OK")
+            assert "WRONGPASS" in operator.run(f"{login} {old['app']}")
+        operator.follow("When all machines", 1, " ".join(HOSTS[::2] if shards > 1 else HOSTS))
         operator.await_health()
         operator.expect_data()
         for user, word in old.items():

@@ -92,6 +92,18 @@ def test_a_node_on_another_disk_starts_only_with_that_disk(run):
         await 'quorumctl export - --from "/mnt/my ssd/100%" | grep -ac paid'""")
 
 
+def test_the_generator_skips_directories_with_control_characters(run):
+    assert run(r"""ln -s $'/srv/a\n/srv/b' /srv/link
+        number=0
+        for data in '/srv/plain' '/srv/a\n/srv/b' '/srv/a\rNice=1' '/srv/a\tb' '/srv/link' '/srv/a\n'; do
+            echo "data \"$data\"" >/etc/quorum/$((number++)).conf
+        done
+        printf 'ARCHIVE=/srv/a\rNice=1\n' >>/etc/quorum/archive.env
+        systemctl daemon-reload
+        cd /run/systemd/generator
+        grep -rl /srv""") == "quorum@0.service.d/directory.conf\n"
+
+
 def test_the_group_of_the_socket_reads_no_password(run):
     check = """refused runuser -u ops -- grep -rsF -e "$(cat deployment/secrets/admin-password)" /etc/quorum* /var/log/quorum >found
         test ! -s found

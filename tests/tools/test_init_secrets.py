@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.cluster import PATIENT, environment, released_build
+from lib.cluster import PATIENT, environment, released_build, wait_until
 
 only_files = pytest.mark.one_topology(0, "it starts no node")
 KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
@@ -130,12 +130,31 @@ def test_rotate_changes_only_passwords(tmp_path, new_cluster):
 
     assert redis("ACL", "SETUSER", "app", "on", ">old", ">own", "~only:*", "+get") == "OK\n"
     assert rotate("app new old\n", "app").returncode == 0 and accepted() == ["old", "own", "new"]
-    assert rotate("gone x\r\napp new old\r\n").returncode == 0 and accepted() == ["old", "new"]
-    assert rotate("app new\n", "app").returncode == 0 and accepted() == ["new"]
-    assert rotate("app new\n").stdout == ""
-    assert rotate("app old\nwrong\n").returncode == 2 and accepted() == ["new"]
+    assert rotate("gone x\r\napp new\r\n", "app").returncode == 0 and accepted() == ["new"]
+    assert rotate("app new\n").returncode == 2
+    assert rotate("app old\nwrong\n", "app").returncode == 2 and accepted() == ["new"]
     assert "does not exist" in rotate("gone x\n", "gone").stderr
     assert "gone" not in redis("ACL", "USERS") and "~only:*" in redis("ACL", "GETUSER", "app")
+
+
+@pytest.mark.parametrize("place, admin", [("0/1", "nopass"), ("1/2", ">old")])
+def test_a_restored_node_starts_with_the_given_passwords(sh, new_cluster, place, admin):
+    cluster = new_cluster(1, PATIENT)
+    for rules in ("app on >old >older ~#* +get (~b +set)", "open on nopass", "other on >old +@all", f"default {admin}"):
+        cluster.running().ask("ACL", "SETUSER", *rules.split())
+    [node] = cluster.prepare(1, "--requirepass", "own", joins=False)
+    restore = f"quorumctl restore backup {node.data} --id {node.name} --shard {place} --passwords passwords"
+    sh(f"quorumctl backup backup -p {cluster.running().port} --user default -a old")
+    assert "cannot read" in sh(restore, 4)
+    sh(rf"printf 'app new second\nopen new\ndefault new\ngone new\n' >passwords; {restore}")
+    node.start()
+    cli = f"redis-cli -p {node.port}"
+    rules = wait_until("the node responds", lambda: sh(f"{cli} -e --user other --pass old ACL LIST"), AssertionError)
+    assert "~#* resetchannels -@all +get (~b " in rules
+    accepted = {user: [word for word in ("old", "new", "second") if sh(f"{cli} AUTH {user} {word}") == "OK\n"]
+                for user in ("app", "open", "default")}
+    assert accepted == {"app": ["new", "second"], "open": ["new"], "default": [] if admin == "nopass" else ["new"]}
+    assert "user gone" not in rules
 
 
 @only_files

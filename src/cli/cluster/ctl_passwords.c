@@ -15,45 +15,94 @@
 
 enum { PASSWORDS_MAX = 2, ANSWER_SECONDS = 30, WAIT_MS = 30 * 1000, POLL_US = 100 * 1000 };
 
-struct account {
+struct ctl_account {
     char *name;
     char rules[PASSWORDS_MAX][1 + ACL_PASSWORD_BYTES + 1]; /* "#HASH"; the old password is last */
     uint32_t count;
-    bool is_sent;
+    char *old_password; /* or NULL */
 };
 
 struct password_job {
     struct ctl_target target;
-    const char *user;
-    char *old_login; /* the old password of the user that logs in, or NULL */
-    struct account *accounts;
-    uint32_t count, capacity;
+    const char *old_login; /* the old password of the user that logs in, or NULL */
     char error[CTL_ERROR_BYTES];
 };
 
 static const char *take_account(const struct config_words *words, void *context)
 {
-    struct password_job *job = context;
-    const char *login = job->target.user != NULL ? job->target.user : "default";
+    struct ctl_passwords *all = context;
     if (words->count < 2 || words->count > 1 + PASSWORDS_MAX || words->items[1].size == 0 ||
         words->items[words->count - 1].size == 0) {
         return "expected USER PASSWORD [OLD-PASSWORD], as in the file 'passwords' of quorumctl "
                "init";
     }
-    if (words->count > 2 && job->old_login == NULL &&
-        slice_equals(words->items[0], slice_of_string(login))) {
-        job->old_login = ctl_settings_copy(words->items[2]);
+    all->accounts = mem_grow(all->accounts, all->count, &all->capacity, sizeof(*all->accounts));
+    struct ctl_account *account = &all->accounts[all->count++];
+    *account = (struct ctl_account){
+        ctl_settings_copy(words->items[0]), {"#", "#"}, words->count - 1, NULL};
+    account->old_password = words->count > 2 ? ctl_settings_copy(words->items[2]) : NULL;
+    for (uint32_t i = 0; i < account->count; i++) {
+        acl_hash_password(words->items[1 + i], account->rules[i] + 1);
     }
-    if (job->user == NULL || slice_equals(words->items[0], slice_of_string(job->user))) {
-        job->accounts = mem_grow(job->accounts, job->count, &job->capacity, sizeof(struct account));
-        struct account *account = &job->accounts[job->count++];
-        *account = (struct account){
-            ctl_settings_copy(words->items[0]), {"#", "#"}, words->count - 1, false};
-        for (uint32_t i = 0; i < account->count; i++) {
-            acl_hash_password(words->items[1 + i], account->rules[i] + 1);
+    return NULL;
+}
+
+enum ctl_exit ctl_passwords_read(const char *path, struct ctl_passwords *out)
+{
+    struct buf text = {0};
+    enum ctl_exit status = CTL_OK;
+    *out = (struct ctl_passwords){0};
+    if (!ctl_settings_load(path, &text)) {
+        (void)fprintf(stderr, "quorumctl: cannot read the file with the passwords: %s\n",
+                      strerror(errno));
+        status = CTL_FAILED;
+    } else if (!ctl_settings_parse(buf_slice(&text), path, take_account, out)) {
+        status = CTL_USAGE;
+    }
+    buf_deinit(&text);
+    return status;
+}
+
+void ctl_passwords_release(struct ctl_passwords *passwords)
+{
+    for (uint32_t i = 0; i < passwords->count; i++) {
+        mem_free(passwords->accounts[i].name);
+        mem_free(passwords->accounts[i].old_password);
+    }
+    mem_free(passwords->accounts);
+}
+
+static const struct ctl_account *find_account(const struct ctl_passwords *passwords,
+                                              struct slice user)
+{
+    for (uint32_t i = passwords->count; i > 0; i--) {
+        if (slice_equals(user, slice_of_string(passwords->accounts[i - 1].name))) {
+            return &passwords->accounts[i - 1];
         }
     }
     return NULL;
+}
+
+void ctl_passwords_rewrite(const struct ctl_passwords *passwords, struct slice user,
+                           struct slice rules, struct buf *out)
+{
+    const struct ctl_account *account = find_account(passwords, user);
+    const char *separator = "";
+    for (struct slice word; account != NULL && (word = slice_take_word(&rules)).size > 0;) {
+        const bool is_nopass = slice_equals(word, SLICE_LITERAL("nopass"));
+        if (is_nopass && strcmp(account->name, "default") == 0) {
+            account = NULL; /* Only requirepass protects it, and that is not restored. */
+        } else if (is_nopass || word.bytes[0] == '#') {
+            continue;
+        }
+        buf_append_format(out, "%s", separator);
+        buf_append_slice(out, word);
+        separator = " ";
+    }
+    buf_append_slice(out, rules);
+    for (uint32_t i = 0; account != NULL && i < account->count; i++) {
+        buf_append_format(out, " %s", account->rules[i]);
+    }
 }
 
 /* The profile already has the administrator's new password, which the cluster may lack. */
@@ -83,26 +132,23 @@ static bool lists_hash(const redisReply *hashes, const char *rule)
 
 /* The first step of a change only adds a password, because applications may use one that the file
  * lacks. The old one is repeated if it works, because it may be requirepass, which changes next. */
-static bool send_passwords(struct password_job *job, struct account *account,
+static bool send_passwords(struct password_job *job, const struct ctl_account *account,
                            const redisReply *hashes)
 {
-    const bool only_adds = job->user != NULL && account->count > 1;
+    const bool only_adds = account->count > 1;
     const char *words[CTL_WORDS_MAX] = {"ACL", "SETUSER", account->name, "resetpass"};
     int count = only_adds ? 3 : 4;
     words[count++] = account->rules[0];
-    if (account->count > 1 && (!only_adds || lists_hash(hashes, account->rules[1]))) {
+    if (only_adds && lists_hash(hashes, account->rules[1])) {
         words[count++] = account->rules[1];
     }
-    account->is_sent = true;
     redisReply *reply = call_as_admin(job, count, words);
     const bool is_set = reply != NULL;
     freeReplyObject(reply);
     return is_set;
 }
 
-/* For a named user, all shards must confirm the change. Otherwise this node's reply is enough,
- * because other shards may not run yet during a restore. */
-static bool try_account(struct password_job *job, struct account *account)
+static bool try_account(struct password_job *job, const struct ctl_account *account)
 {
     const char *words[] = {"ACL", "GETUSER", account->name};
     redisReply *reply = call_as_admin(job, 3, words);
@@ -110,21 +156,16 @@ static bool try_account(struct password_job *job, struct account *account)
         return false;
     }
     const redisReply *hashes = ctl_reply_field(reply, "passwords");
-    bool is_done = job->user == NULL;
     if (hashes == NULL) {
         (void)snprintf(job->error, CTL_ERROR_BYTES,
                        "ERR the user %s does not exist; create it with ACL SETUSER", account->name);
-    } else {
-        is_done = (is_done && hashes->elements == account->count &&
-                   lists_hash(hashes, account->rules[0]) &&
-                   lists_hash(hashes, account->rules[account->count - 1])) ||
-                  send_passwords(job, account, hashes);
     }
+    const bool is_done = hashes != NULL && send_passwords(job, account, hashes);
     freeReplyObject(reply);
     return is_done;
 }
 
-static enum ctl_exit apply_account(struct password_job *job, struct account *account)
+static enum ctl_exit apply_account(struct password_job *job, const struct ctl_account *account)
 {
     const double end_ms = ctl_clock_ms(CLOCK_MONOTONIC) + WAIT_MS;
     while (!try_account(job, account)) {
@@ -140,35 +181,27 @@ static enum ctl_exit apply_account(struct password_job *job, struct account *acc
         }
         (void)usleep(POLL_US);
     }
-    if (account->is_sent) {
-        (void)printf("The user %s now accepts %s.\n", account->name,
-                     account->count > 1 ? "the new password too" : "only its present password");
-    }
+    (void)printf("The user %s now accepts %s.\n", account->name,
+                 account->count > 1 ? "the new password too" : "only its present password");
     return CTL_OK;
 }
 
 enum ctl_exit ctl_passwords_apply(const struct ctl_target *target, const char *path,
                                   const char *user)
 {
-    struct password_job job = {.target = *target, .user = user};
-    struct buf text = {0};
-    enum ctl_exit status = CTL_OK;
-    if (!ctl_settings_load(path, &text)) {
-        (void)fprintf(stderr, "quorumctl: cannot read the file with the passwords: %s\n",
-                      strerror(errno));
-        status = CTL_FAILED;
-    } else if (!ctl_settings_parse(buf_slice(&text), path, take_account, &job)) {
-        status = CTL_USAGE;
-    } else if (job.count == 0) {
+    struct ctl_passwords all;
+    enum ctl_exit status = ctl_passwords_read(path, &all);
+    const struct ctl_account *account = find_account(&all, slice_of_string(user));
+    const struct ctl_account *login =
+        find_account(&all, slice_of_string(target->user != NULL ? target->user : "default"));
+    struct password_job job = {.target = *target,
+                               .old_login = login == NULL ? NULL : login->old_password};
+    if (status == CTL_OK && account == NULL) {
         status = ctl_usage(
             "rotate", "the file has no line for the user; the administrator's name is default");
+    } else if (status == CTL_OK) {
+        status = apply_account(&job, account);
     }
-    for (uint32_t i = 0; i < job.count; i++) {
-        status = status == CTL_OK ? apply_account(&job, &job.accounts[i]) : status;
-        mem_free(job.accounts[i].name);
-    }
-    mem_free(job.accounts);
-    mem_free(job.old_login);
-    buf_deinit(&text);
+    ctl_passwords_release(&all);
     return status;
 }

@@ -1,4 +1,4 @@
-/* ctl_passwords.h -- quorumctl rotate passwords: gives users the passwords of a file.
+/* ctl_passwords.h -- gives users the passwords of a file, for quorumctl rotate and restore.
  *
  * The file has lines "USER PASSWORD [OLD-PASSWORD]" in the syntax of quorum.conf. Only passwords
  * change, so the users keep their permissions, and none is created.
@@ -6,9 +6,23 @@
 #ifndef QUORUM_CLI_CLUSTER_CTL_PASSWORDS_H
 #define QUORUM_CLI_CLUSTER_CTL_PASSWORDS_H
 
+#include "base/buf.h"
 #include "cli/ctl.h"
 
-/* user is NULL for all users of the file. Failures are printed. */
+struct ctl_passwords {
+    struct ctl_account *accounts;
+    uint32_t count, capacity;
+};
+
+/* Failures are printed. The result must be released in any case. */
+enum ctl_exit ctl_passwords_read(const char *path, struct ctl_passwords *out);
+void ctl_passwords_release(struct ctl_passwords *passwords);
+
+/* Appends a user's stored rules, with the passwords of the file in place of its own. */
+void ctl_passwords_rewrite(const struct ctl_passwords *passwords, struct slice user,
+                           struct slice rules, struct buf *out);
+
+/* Changes one user of a running cluster. Failures are printed. */
 enum ctl_exit ctl_passwords_apply(const struct ctl_target *target, const char *path,
                                   const char *user);
 

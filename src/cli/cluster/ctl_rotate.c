@@ -358,12 +358,12 @@ static enum ctl_exit rotate(struct rotation *rotation)
 
 static enum ctl_exit run(const struct ctl_options *options)
 {
-    if (strcmp(options->arguments[0], "passwords") == 0) {
+    if (strcmp(options->arguments[0], "passwords") == 0 && options->arguments_count == 3) {
         return ctl_passwords_apply(&options->target, options->arguments[1], options->arguments[2]);
     }
     if (strcmp(options->arguments[0], "secret") != 0 || options->arguments_count > 2) {
         return ctl_usage("rotate", "the first argument must be 'secret', with one file, or "
-                                   "'passwords'; nodes reload changed "
+                                   "'passwords', with a file and a user; nodes reload changed "
                                    "certificate files by themselves");
     }
     struct rotation rotation = {.asked = &options->target};
@@ -376,7 +376,7 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_rotate = {
     .name = "rotate",
     .summary = "replace the cluster secret or passwords on all nodes",
-    .usage = "secret FILE | passwords FILE [USER]\n"
+    .usage = "secret FILE | passwords FILE USER\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Reads the new cluster-secret from FILE, or from standard input if FILE is -.\n"
             "Phase 1 gives it to every node, beside the old one. Phase 2 removes the old\n"
@@ -388,9 +388,8 @@ const struct ctl_command ctl_command_rotate = {
             "The user needs INFO, QUORUM SHARDS, and CONFIG GET, SET and REWRITE.\n"
             "See docs/security.md.\n\n"
             "With 'passwords', FILE has lines USER PASSWORD [OLD-PASSWORD], as quorumctl init\n"
-            "writes them. Each of these users that exists then accepts only its passwords in\n"
-            "FILE. With USER, only that user changes, and it loses no password while its line\n"
-            "has an old one. Permissions and open connections stay. See docs/secrets.md.\n",
+            "writes them. USER then accepts only its password in FILE, but loses none while\n"
+            "its line has an old one. Permissions and connections stay. See docs/secrets.md.\n",
     .exits = "0 all nodes have the new secret, and have saved it; 1 the rotation\n"
              "is not finished; 2 invalid command line or content of FILE; 4 FILE cannot be\n"
              "read, or all nodes have the new secret but some could not save it.",

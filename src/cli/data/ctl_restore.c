@@ -130,6 +130,7 @@ static void print_done(const struct offline_restore *restore, const char *from,
 struct reshard {
     const char *backup;
     struct reshard_place place;
+    struct ctl_passwords passwords;
     struct ctl_parts *parts; /* NULL: a single state, which is opened when the directory exists */
 };
 
@@ -137,13 +138,15 @@ static enum result write_resharded(void *context, const char *path)
 {
     struct reshard *reshard = context;
     if (reshard->parts != NULL) {
-        return ctl_reshard_write(reshard->parts, reshard->place, path);
+        return ctl_reshard_write(reshard->parts, reshard->place, &reshard->passwords, path);
     }
     char whole[PATH_MAX + 8]; /* The backup may be a delta. */
     (void)snprintf(whole, sizeof(whole), "%s.whole", path);
     enum result result = backup_file_copy(reshard->backup, whole);
     result = result == RESULT_OK ? ctl_parts_open(whole, &reshard->parts) : result;
-    result = result == RESULT_OK ? ctl_reshard_write(reshard->parts, reshard->place, path) : result;
+    result = result == RESULT_OK
+                 ? ctl_reshard_write(reshard->parts, reshard->place, &reshard->passwords, path)
+                 : result;
     (void)unlink(whole);
     return result;
 }
@@ -243,22 +246,23 @@ static enum result check_single(const struct source *source, struct backup_time 
 
 /* from describes the source in messages. */
 static enum ctl_exit restore(const struct ctl_options *options, const struct source *source,
-                             const char *from, struct reshard_place place)
+                             const char *from, struct reshard reshard)
 {
     const char *state_path = source->path;
-    struct reshard reshard = {.backup = state_path, .place = place};
+    const bool is_rewritten = reshard.place.count > 1 || reshard.passwords.count > 0;
+    reshard.backup = state_path;
     struct offline_restore restore;
     struct state_meta meta = {0};
     struct backup_time time = {.index = 0};
     bool is_sharded = backup_set_is_at(state_path);
-    enum result result = source->is_replayed && (is_sharded || place.count > 1)
+    enum result result = source->is_replayed && (is_sharded || is_rewritten)
                              ? ctl_parts_open_replayed(state_path, source->point, &reshard.parts)
                          : is_sharded ? ctl_parts_open(state_path, &reshard.parts)
                                       : check_single(source, &time, &is_sharded);
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
     }
-    if (is_sharded || place.count > 1) {
+    if (is_sharded || is_rewritten) {
         return restore_resharded(options, from, &reshard);
     }
     if (!prepare(options, state_path, &restore)) {
@@ -276,8 +280,7 @@ static enum ctl_exit restore(const struct ctl_options *options, const struct sou
 }
 
 static enum ctl_exit restore_source(const struct ctl_options *options,
-                                    const struct source_request *request,
-                                    struct reshard_place place)
+                                    const struct source_request *request, struct reshard reshard)
 {
     const bool is_archive = request->kind == SOURCE_ARCHIVE;
     struct source source;
@@ -293,9 +296,9 @@ static enum ctl_exit restore_source(const struct ctl_options *options,
         archive_progress_announce("verifying the rows, and writing the data directory");
     }
     if (answer == CTL_OK) {
-        answer = restore(options, &source, (const char *)buf_slice(&from).bytes, place);
+        answer = restore(options, &source, (const char *)buf_slice(&from).bytes, reshard);
     }
-    if (answer == CTL_OK && is_archive && place.count > 1) {
+    if (answer == CTL_OK && is_archive && reshard.place.count > 1) {
         (void)printf("\nRestore the other shards from the same point, with:\n"
                      "    --until %s --cluster %s\n",
                      source.until.text, source.cluster.text);
@@ -306,8 +309,7 @@ static enum ctl_exit restore_source(const struct ctl_options *options,
 }
 
 static enum ctl_exit restore_claimed(const struct ctl_options *options,
-                                     const struct source_request *request,
-                                     struct reshard_place place)
+                                     const struct source_request *request, struct reshard reshard)
 {
     const char *directory = options->arguments[1];
     enum ctl_exit answer = restore_claim_clean(directory);
@@ -319,7 +321,7 @@ static enum ctl_exit restore_claimed(const struct ctl_options *options,
         return answer;
     }
     archive_downloads_begin(directory);
-    answer = restore_source(options, request, place);
+    answer = restore_source(options, request, reshard);
     archive_downloads_end(answer == CTL_FAILED);
     restore_claim_release();
     if (is_new && answer != CTL_OK) {
@@ -352,7 +354,13 @@ static enum ctl_exit run(const struct ctl_options *options)
     request.has_scratch = true;
     request.new_shard = place;
     gentle_vfs_set_flush_bytes(FLUSH_BYTES);
-    return restore_claimed(options, &request, place);
+    struct reshard reshard = {.place = place};
+    enum ctl_exit answer = options->passwords == NULL
+                               ? CTL_OK
+                               : ctl_passwords_read(options->passwords, &reshard.passwords);
+    answer = answer == CTL_OK ? restore_claimed(options, &request, reshard) : answer;
+    ctl_passwords_release(&reshard.passwords);
+    return answer;
 }
 
 static enum ctl_exit run_as_owner(const struct ctl_options *options)
@@ -363,7 +371,7 @@ static enum ctl_exit run_as_owner(const struct ctl_options *options)
 const struct ctl_command ctl_command_restore = {
     .name = "restore",
     .summary = "create a single-node cluster from a backup or an archive",
-    .usage = "SOURCE DIR --id NAME [--shard I/N]\n"
+    .usage = "SOURCE DIR --id NAME [--shard I/N] [--passwords FILE]\n"
              "       [--raft ADDRESS] [--http ADDRESS] [--redis ADDRESS]\n"
              "       " SOURCE_USAGE,
     .help = "Verifies what quorumctl backup has saved, with or without --follow, row by row\n"
@@ -380,7 +388,10 @@ const struct ctl_command ctl_command_restore = {
             "                   port 8001\n"
             "  --redis ADDRESS  host:port for Redis clients; default: the host of --raft,\n"
             "                   port 6379\n"
-            "  --shard I/N      make shard I (from 0) of a new cluster of N shards\n\n"
+            "  --shard I/N      make shard I (from 0) of a new cluster of N shards\n"
+            "  --passwords FILE\n"
+            "                   replace the saved passwords of the users in FILE, which has\n"
+            "                   lines USER PASSWORD [OLD-PASSWORD]. requirepass is not set\n\n"
             "Any backup can be restored into any number of shards. Run the command once for\n"
             "each shard, with the same data and N; each gets an even share of the slots.\n"
             "Without --shard, DIR gets all data, as an unsharded cluster. The data is\n"
@@ -407,7 +418,8 @@ const struct ctl_command ctl_command_restore = {
              "line; 3 a node is running on DIR or DATA; 4 DIR is not empty, a file cannot be\n"
              "read or written, or the source does not reach the chosen point.",
     .options = CTL_BIT(CTL_OPTION_ID) | CTL_BIT(CTL_OPTION_RAFT) | CTL_BIT(CTL_OPTION_HTTP) |
-               CTL_BIT(CTL_OPTION_REDIS) | CTL_BIT(CTL_OPTION_NEW_SHARD) | SOURCE_OPTIONS,
+               CTL_BIT(CTL_OPTION_REDIS) | CTL_BIT(CTL_OPTION_NEW_SHARD) |
+               CTL_BIT(CTL_OPTION_PASSWORDS) | SOURCE_OPTIONS,
     .arguments_min = 2,
     .arguments_max = 2,
     .run = run_as_owner,

@@ -19,12 +19,9 @@
 __asm__(".pushsection .rodata\n"
         "init_script_begin: .incbin \"src/cli/init/install.sh\"\n"
         "init_script_end:\n"
-        "init_retire_begin: .incbin \"src/cli/init/retire-shard.sh\"\n"
-        "init_retire_end:\n"
         "init_alerts_begin: .incbin \"conf/prometheus/alerts.yml\"\n"
         "init_alerts_end: .popsection\n");
 extern const uint8_t init_script_begin[], init_script_end[], init_alerts_begin[], init_alerts_end[];
-extern const uint8_t init_retire_begin[], init_retire_end[];
 
 enum { ARCHIVERS = 2, PREFERRED_PRIORITY = 110, NAME_BYTES = 32 };
 
@@ -286,7 +283,7 @@ bool init_folders_write(const char *directory, const struct init_plan *plan,
     struct job job = {.directory = directory, .plan = plan, .secrets = secrets};
     write_profile(&job, init_plan_member(plan, 0, 0));
     if (plan->removed_shards != 0) {
-        save(&job, "retire-shard.sh", between(init_retire_begin, init_retire_end));
+        save(&job, "retire-shard.sh", between(init_script_begin, init_script_end));
     }
     if (plan->balancer[0] != '\0') {
         buf_append_format(&job.text, GENERATED);

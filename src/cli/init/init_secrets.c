@@ -126,7 +126,7 @@ bool init_secrets_publish(const char *directory, struct init_secrets *secrets)
     bool is_done = init_files_read(directory, INIT_CA_TRUSTED, &secrets->ca_certificate) &&
                    init_files_read_optional(directory, INIT_PASSWORDS, &former);
     buf_append_format(&lines,
-                      "# quorumctl init writes this file for quorumctl rotate passwords.\n");
+                      "# quorumctl init writes this file for quorumctl rotate and restore.\n");
     for (enum init_secret i = INIT_ADMIN_PASSWORD; i <= INIT_MONITOR_PASSWORD && is_done; i++) {
         const size_t start = buf_size(&lines);
         is_done = read_passwords(directory, i, &secrets->texts[i], &secrets->old_texts[i]);

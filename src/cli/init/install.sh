@@ -4,6 +4,9 @@
 #     sudo ./install.sh                       run it again after each change; it restarts no node
 #     sudo ./install.sh --set-aside           stops the services and moves their data aside, before a restore
 #     sudo ./install.sh --restore [OPTION...]  first restores the archive; options of quorumctl restore
+#     sudo ./retire-shard.sh NUMBER           stops the node of a removed shard, and moves its files aside
+#
+# retire-shard.sh is a copy of this script. It needs no folder, because its machine may have left the deployment.
 #
 # The files go to /etc/quorum-deployment. The service quorum@N runs the node of shard N, with your
 # own options in /etc/quorum/N.conf and its data in /var/lib/quorum/N. If that would replace
@@ -18,11 +21,15 @@ set -eu
 source=$(cd "$(dirname "$0")" && pwd -P)
 target=/etc/quorum-deployment
 units=/etc/systemd/system
-. "$source/machine.env"
 
 fail() {
-    echo "install.sh: $*" >&2
+    echo "${0##*/}: $*" >&2
     exit 1
+}
+
+# A node can change its configuration, so root must not write to the directories that it names.
+as_node() {
+    runuser -u quorum -- "$@"
 }
 
 # ---- Nodes that the installation would replace ----
@@ -149,8 +156,7 @@ check_other_nodes() {
         done
         [ "$is_replaced" = yes ] || continue
         data=$(cd / && realpath -m "$(option data)")
-        # The first check of a new node sometimes fails on a busy machine.
-        is_empty "$data" || is_empty "$data" || refuse_service "$service" "$file" "$data"
+        is_empty "$data" || refuse_service "$service" "$file" "$data"
         checked=$checked:$data
     done
     find_other_directories | sort -u | while read -r data; do
@@ -194,6 +200,9 @@ check_machine() {
     if [ -z "$settings" ] || ! quorumctl=$(command -v quorumctl) || ! getent passwd quorum >/dev/null; then
         fail 'Quorum is not installed; install the package quorum-server first (docs/install.md)'
     fi
+}
+
+check_folder() {
     if [ -e $target/machine.env ] && ! grep -qxF "HOST=$HOST" $target/machine.env; then
         fail "this folder is for $HOST, but this machine is $(sed -n 's/^HOST=//p' $target/machine.env); copy the right folder"
     fi
@@ -274,7 +283,7 @@ prepare_archiver() {
     case $ARCHIVE in
     /*)
         [ -d "$ARCHIVE" ] || install -d -m 700 -o quorum -g quorum "$ARCHIVE"
-        runuser -u quorum -- test -w "$ARCHIVE" || fail "the user quorum cannot write the archive; run: chown quorum: $ARCHIVE"
+        as_node test -w "$ARCHIVE" || fail "the user quorum cannot write the archive; run: chown quorum: $ARCHIVE"
         ;;
     esac
     {
@@ -295,7 +304,7 @@ try_archive() (
 $(grep -zsiE '^(AWS_|SSL_CERT_|[a-z]+_proxy)\w*=' "/proc/$process/environ" | tr -d '\n' | tr '\0' '\n')
 END
     # Status 2 comes from an earlier version of quorumctl.
-    output=$(runuser -u quorum -- "$quorumctl" backup --follow --dry-run --to "$ARCHIVE" --encryption-key $target/archive.key 2>&1) ||
+    output=$(as_node "$quorumctl" backup --follow --dry-run --to "$ARCHIVE" --encryption-key $target/archive.key 2>&1) ||
         [ $? = 2 ] || fail "the nodes run, but this machine ARCHIVES NOTHING: ${output#quorumctl: }
 The settings for S3 are in the deployment's secrets/aws.env. After a change, run 'quorumctl init', and install the folders again."
 )
@@ -305,25 +314,33 @@ The settings for S3 are in the deployment's secrets/aws.env. After a change, run
 # A data directory may be a mount point, so it is never moved. It holds these other directories too.
 find_data() { # data directory, action of find...
     [ ! -d "$1" ] || (cd "$1" && shift && find . -mindepth 1 -maxdepth 1 ! -name lost+found ! -name restoring \
-        ! -name 'replaced-*' ! -name 'removed-*' ! -name '[0-9]' ! -name '[0-9][0-9]' "$@")
+        ! -name 'replaced-*' ! -name '[0-9]' ! -name '[0-9][0-9]' "$@")
+}
+
+make_directory() { # directory in a data directory
+    (cd / && umask 077 && as_node mkdir -p "$1") ||
+        fail "the user quorum cannot write ${1%/*}. If that is the right data directory, run: install -d -m 700 -o quorum -g quorum $(quote "${1%/*}")"
 }
 
 move_aside() { # data directory, tests of find...
     [ -n "$(find_data "$@")" ] || return 0
     kept=$1/replaced-$(date +%s.%N)
-    mkdir -m 700 "$kept"
-    find_data "$@" -exec mv -t "$kept" {} +
+    make_directory "$kept"
+    find_data "$@" -exec runuser -u quorum -- mv -t "$kept" {} +
     echo "The old data is in $kept. Delete it when you no longer need it."
+}
+
+set_shard_aside() { # shard
+    [ ! -e "$settings/$1.conf" ] || read_options "$settings/$1.conf" || fail "$options"
+    systemctl --quiet disable --now "quorum@$1"
+    move_aside "$(data_of "$1")"
 }
 
 # The services are disabled, so that a reboot starts no empty cluster.
 set_aside() {
     systemctl --quiet disable --now quorum-archive
     for shard in $SHARDS; do
-        is_deployed "$settings/$shard.conf" || continue
-        [ ! -e "$settings/$shard.conf" ] || read_options "$settings/$shard.conf" || fail "$options"
-        systemctl --quiet disable --now "quorum@$shard"
-        move_aside "$(data_of "$shard")"
+        ! is_deployed "$settings/$shard.conf" || set_shard_aside "$shard"
     done
     # Version 0.5.0 left the files of the package's single node there.
     [ ! -e $target/machine.env ] || systemctl --quiet is-active quorum || move_aside /var/lib/quorum ! -xtype d
@@ -339,46 +356,59 @@ restore() { # options...
             fail "$data is in use or has data. On all machines, first run install.sh --set-aside"
         fi
     done
+    if "$quorumctl" restore --help | grep -qe --passwords; then
+        set -- --passwords $target/passwords "$@"
+    else
+        echo 'install.sh: warning: this version of quorumctl restores the archived passwords; upgrade the package to keep the present ones' >&2
+    fi
     case $HOST in *:*) host="[$HOST]" ;; *) host=$HOST ;; esac
     for shard in $RESTORED_SHARDS; do
         draft=$(data_of "$shard")/restoring
-        [ ! -e "$draft/raft.db" ] || rm -r "$draft"
-        install -d -m 700 -o quorum -g quorum "${draft%/*}" "$draft"
+        [ ! -e "$draft/raft.db" ] || as_node rm -r "$draft"
+        make_directory "$draft"
         position=$shard
         for removed in $REMOVED_SHARDS; do position=$((position - (removed < shard))); done
         place=--shard=$position/$SHARDS_COUNT
         [ "$SHARDS_COUNT" != 1 ] || place=
         # Its advice on starting a node does not apply here.
-        output=$(set -a && . $target/archive.env && cd / && runuser -u quorum -- "$quorumctl" restore "$ARCHIVE" "$draft" \
+        output=$(set -a && . $target/archive.env && cd / && as_node "$quorumctl" restore "$ARCHIVE" "$draft" \
             --id "$ID" --raft "$host:$((9001 + shard))" --redis "$host:$((6379 + shard))" \
             --encryption-key $target/archive.key ${place:+"$place"} "$@") || fail 'nothing was restored'
         echo "$output" | sed '/^$/,$d; s/ of the new cluster .*/./'
     done
     for shard in $RESTORED_SHARDS; do
         data=$(data_of "$shard")
-        find_data "$data/restoring" -exec mv -t "$data" {} +
-        rmdir "$data/restoring"
+        find_data "$data/restoring" -exec runuser -u quorum -- mv -t "$data" {} +
+        as_node rmdir "$data/restoring"
         sync "$data"
     done
 }
 
-# The archive has the passwords of its time. Shard 0 passes the present ones on to the other shards.
-restore_passwords() {
-    case " $RESTORED_SHARDS " in *' 0 '*) ;; *) return 0 ;; esac
-    for try in $(seq 7200); do
-        systemctl --quiet is-active quorum@0 || break
-        # The shard joins its cluster only when later machines have restored theirs.
-        case $(env -i "$quorumctl" ping --ready --profile $target/profile 2>&1) in
-        PONG* | *'has not joined'* | *WRONGPASS* | *NOPERM* | *certificate*) break ;;
-        esac
-        sleep 0.2
+# ---- Retiring a shard ----
+
+# A running node learns of its removal within seconds. For a stopped one, the cluster is asked.
+is_removed() { # shard
+    if systemctl --quiet is-active "quorum@$1"; then
+        systemctl show --property=StatusText "quorum@$1" | grep -q 'shard was removed'
+    else
+        listed=$(env -i "$quorumctl" shards --json --profile $target/profile 2>/dev/null) &&
+            ! echo "$listed" | grep -q "\"raft\": \".*:$((9001 + $1))\""
+    fi
+}
+
+# A later shard with the same number then starts empty.
+retire() { # shard
+    [ -e "$target/$1.conf" ] || { echo "This machine has no node of shard $1." && return; }
+    for try in $(seq 20); do
+        is_removed "$1" && break
+        [ "$try" != 20 ] || fail "shard $1 may still be in use, so nothing was changed. First run 'quorumctl shard drain' and 'quorumctl shard remove', and check that 'quorumctl shards' succeeds"
+        sleep 1
     done
-    output=$(env -i "$quorumctl" rotate passwords $target/passwords --profile $target/profile) ||
-        fail "the data is restored, but OLD PASSWORDS MAY WORK. Correct the cause, and run: sudo quorumctl rotate passwords $target/passwords"
-    [ -n "$output" ] || return 0
-    echo "$output"
-    # A client may have logged in with an old password meanwhile.
-    for shard in $SHARDS; do systemctl restart "quorum@$shard"; done
+    set_shard_aside "$1"
+    [ ! -e "$settings/$1.conf" ] || mv -T "$settings/$1.conf" "$settings/$1.conf.removed"
+    rm -f "$target/$1.conf" "$units/quorum@$1.service.d/deployment.conf"
+    systemctl daemon-reload
+    ls $target/[0-9]*.conf >/dev/null 2>&1 || systemctl --quiet disable --now quorum-archive
 }
 
 # ---- Starting ----
@@ -386,7 +416,7 @@ restore_passwords() {
 start_services() {
     systemctl daemon-reload
     for shard in $SHARDS; do
-        output=$(cd / && runuser -u quorum -- "${quorumctl%ctl}" --check-config "$settings/$shard.conf" 2>&1) || fail "$output"
+        output=$(cd / && as_node "${quorumctl%ctl}" --check-config "$settings/$shard.conf" 2>&1) || fail "$output"
         systemctl --quiet enable "quorum@$shard"
         systemctl reload-or-restart "quorum@$shard" || fail "see journalctl -u quorum@$shard"
     done
@@ -398,12 +428,19 @@ start_services() {
     fi
 }
 
+if [ "${0##*/}" = retire-shard.sh ]; then
+    check_machine
+    retire "${1:?give the number of the removed shard}"
+    exit
+fi
+. "$source/machine.env"
 action=${1:-}
 case $#$action in
 0 | 1--set-aside | "$#--restore") ;;
 *) fail 'the options are --set-aside, or --restore followed by options of quorumctl restore' ;;
 esac
 check_machine
+check_folder
 if [ "$action" = --set-aside ]; then
     set_aside
     exit
@@ -415,6 +452,5 @@ limit_memory
 [ "$ARCHIVES" = no ] || prepare_archiver
 [ $# = 0 ] || { shift && restore "$@"; }
 start_services
-[ "$action" != --restore ] || restore_passwords
 [ "$ARCHIVES" = no ] || try_archive
 echo "$HOST runs its nodes. 'sudo quorumctl status' shows the cluster."
