@@ -2,6 +2,7 @@
 
 import json
 import re
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -84,7 +85,14 @@ class Operator:
         self.expect_data()
 
     def eventually(self, script: str) -> str:
-        return wait_until(script, lambda: self.run(script) or "done", AssertionError, 90)
+        def attempt() -> str:
+            try:
+                return self.run(script) or "done"
+            except AssertionError:
+                time.sleep(1)  # Each attempt takes CPU time from the machines.
+                raise
+
+        return wait_until(script, attempt, AssertionError, 90)
 
     def await_health(self) -> None:
         self.eventually(self.doctor)

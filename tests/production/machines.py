@@ -24,6 +24,9 @@ USER ops
 RUN ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519 && cp ~/.ssh/id_ed25519.pub ~/.ssh/authorized_keys && \\
     printf 'StrictHostKeyChecking no\\nLogLevel error\\n' >~/.ssh/config
 USER root
+# These only cost time.
+RUN find /lib/systemd/system-generators -type f ! -name '*fstab*' -delete && systemctl mask systemd-logind timers.target && \\
+    echo KexAlgorithms ecdh-sha2-nistp256 >>/etc/ssh/ssh_config
 CMD ["/lib/systemd/systemd"]
 """
 
@@ -48,7 +51,7 @@ def lone_machine() -> Iterator[str]:
     """Yields the container of a machine that has only its own loopback interface, which it may configure."""
     name = docker("run", "--pull=never", "-d", "--network=none", "--cap-add=NET_ADMIN", *FOR_SYSTEMD, IMAGE).strip()
     try:
-        docker("exec", name, "timeout", "300", "sh", "-c", "until systemctl -q is-active multi-user.target; do sleep 0.1; done")
+        docker("exec", name, "timeout", "300", "sh", "-c", "until systemctl -q is-active multi-user.target; do sleep 0.5; done")
         yield name
     finally:
         docker("rm", "-f", name)
@@ -80,7 +83,7 @@ class Machines:
         self.running.add(host)
         docker("run", "--pull=never", "-d", "--name", self.name(host), "--network", self.network, "--ip", host,
                "--dns=127.0.0.1", *FOR_SYSTEMD, IMAGE)
-        self.run(host, "until systemctl -q is-active ssh systemd-user-sessions && [ ! -e /run/nologin ]; do sleep 0.1; done 2>/dev/null")
+        self.run(host, "until systemctl -q is-active ssh systemd-user-sessions && [ ! -e /run/nologin ]; do sleep 0.5; done 2>/dev/null")
 
     def destroy(self, host: str) -> None:
         self.running.remove(host)

@@ -32,6 +32,11 @@ as_node() {
     runuser -u quorum -- "$@"
 }
 
+# A reload of systemd is slow, so the callers do only one, at their end.
+disable() { # service
+    systemctl --quiet --no-reload disable --now "$1"
+}
+
 # ---- Nodes that the installation would replace ----
 
 # A deleted file of an installed shard is written again.
@@ -75,7 +80,7 @@ is_empty() ( # data directory
         node_files "$1" -exec cp -t "$copy" {} + && [ "$before" = "$(node_files "$1" -printf '%p %s %T@\n')" ] && break
         [ "$try" != 10 ] && rm -f "$copy"/* && sleep 0.3 || exit
     done
-    name=$("$quorumctl" verify "$copy" 2>/dev/null | sed -n 's/^raft.db: node \([^,]*\),.*/\1/p')
+    name=$("$quorumctl" verify "$copy" | sed -n 's/^raft.db: node \([^,]*\),.*/\1/p')
     [ -n "$name" ] && chown -R quorum: "$copy" || exit
     unshare --net setpriv --reuid quorum --regid quorum --clear-groups env -i "${quorumctl%ctl}" --id "$name" \
         --data "$copy" --peers '' --bind 0.0.0.0 --unixsocket "$copy/socket" --disk-reserve 0 >/dev/null 2>&1 &
@@ -84,9 +89,9 @@ is_empty() ( # data directory
         env -i "$quorumctl" ping --ready -s "$copy/socket" >/dev/null 2>&1 && break
         [ "$try" != 100 ] && kill -0 $node 2>/dev/null && sleep 0.2 || exit
     done
-    # Further lines report search indexes.
-    report=$(env -i "$quorumctl" export - -s "$copy/socket" 2>&1 >/dev/null) &&
-        ! echo "$report" | grep -qv ', 0 keys, 0 function libraries'
+    # Further lines report search indexes. They are printed, as are errors.
+    ! { env -i "$quorumctl" export - -s "$copy/socket" 2>&1 >/dev/null || echo 'The export has failed.'; } |
+        grep -v ', 0 keys, 0 function libraries' >&2
 )
 
 # The files move into a subdirectory, because their directory may be a mount point, or hold shards.
@@ -172,7 +177,7 @@ stop_single_node() {
         systemctl stop quorum
         (check_other_nodes) || { systemctl start quorum && exit 1; }
     fi
-    systemctl --quiet disable --now quorum
+    disable quorum
 }
 
 # ---- The installation ----
@@ -332,18 +337,19 @@ move_aside() { # data directory, tests of find...
 
 set_shard_aside() { # shard
     [ ! -e "$settings/$1.conf" ] || read_options "$settings/$1.conf" || fail "$options"
-    systemctl --quiet disable --now "quorum@$1"
+    disable "quorum@$1"
     move_aside "$(data_of "$1")"
 }
 
 # The services are disabled, so that a reboot starts no empty cluster.
 set_aside() {
-    systemctl --quiet disable --now quorum-archive
+    disable quorum-archive
     for shard in $SHARDS; do
         ! is_deployed "$settings/$shard.conf" || set_shard_aside "$shard"
     done
     # Version 0.5.0 left the files of the package's single node there.
     [ ! -e $target/machine.env ] || systemctl --quiet is-active quorum || move_aside /var/lib/quorum ! -xtype d
+    systemctl daemon-reload
 }
 
 # No shard gets its files before all are restored, so a failed restore can be run again.
@@ -407,25 +413,27 @@ retire() { # shard
     set_shard_aside "$1"
     [ ! -e "$settings/$1.conf" ] || mv -T "$settings/$1.conf" "$settings/$1.conf.removed"
     rm -f "$target/$1.conf" "$units/quorum@$1.service.d/deployment.conf"
+    ls $target/[0-9]*.conf >/dev/null 2>&1 || disable quorum-archive
     systemctl daemon-reload
-    ls $target/[0-9]*.conf >/dev/null 2>&1 || systemctl --quiet disable --now quorum-archive
 }
 
 # ---- Starting ----
 
 start_services() {
-    systemctl daemon-reload
     for shard in $SHARDS; do
         output=$(cd / && as_node "${quorumctl%ctl}" --check-config "$settings/$shard.conf" 2>&1) || fail "$output"
-        systemctl --quiet enable "quorum@$shard"
-        systemctl reload-or-restart "quorum@$shard" || fail "see journalctl -u quorum@$shard"
+        systemctl --quiet --no-reload enable "quorum@$shard"
     done
     if [ "$ARCHIVES" = yes ]; then
-        systemctl --quiet enable quorum-archive
-        systemctl restart quorum-archive
+        systemctl --quiet --no-reload enable quorum-archive
     elif [ -e $units/quorum-archive.service.d/deployment.conf ]; then
-        systemctl --quiet disable --now quorum-archive
+        disable quorum-archive
     fi
+    systemctl daemon-reload
+    for shard in $SHARDS; do
+        systemctl reload-or-restart "quorum@$shard" || fail "see journalctl -u quorum@$shard"
+    done
+    [ "$ARCHIVES" = no ] || systemctl restart quorum-archive
 }
 
 if [ "${0##*/}" = retire-shard.sh ]; then
