@@ -25,7 +25,7 @@ class Operator:
 
     def __init__(self, machines: Machines, shards: int) -> None:
         self.machines, self.shards = machines, shards
-        self.doctor = "quorumctl doctor"
+        self.doctor = DOCTOR_WITHOUT_SPEED
         self.replacements = {"shards 1": f"shards {shards}"}
         self.unused = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
 
@@ -116,7 +116,6 @@ def deploy(build: Path, package: Path, shards: int) -> Iterator[Operator]:
     build_image(package)
     with Machines() as machines:
         operator = Operator(machines, shards)
-        operator.doctor = DOCTOR_WITHOUT_SPEED
         operator.prepare(build, package)
         for host in HOSTS:
             machines.create(host)

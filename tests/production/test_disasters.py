@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from deployment import AS_APP, DOCTOR_WITHOUT_SPEED, HOSTS, Operator, members
+from deployment import AS_APP, HOSTS, Operator, members
 from lib.cluster import wait_until
 from machines import OPERATOR, ROOT, Machines, build_image, docker
 
@@ -45,7 +45,6 @@ def operator(build, package, shards) -> Iterator[Operator]:
     with Machines() as machines:
         operator = Operator(machines, shards)
         operator.prepare(build, package)
-        operator.doctor = DOCTOR_WITHOUT_SPEED
         yield operator
 
 

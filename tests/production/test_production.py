@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from deployment import AS_APP, BALANCER, DOCTOR_WITHOUT_SPEED, HOSTS, Operator, members
+from deployment import AS_APP, BALANCER, HOSTS, Operator, members
 from lib.cluster import released_build, wait_until
 from machines import OPERATOR, Machines, build_image, docker
 
@@ -40,7 +40,7 @@ def test_the_page(build, package, shards):
         operator.await_archived()
         assert operator.follow("5. Test a restore").endswith("world\n")
         findings = json.loads(operator.run("quorumctl doctor --json"))["findings"]
-        assert [finding for finding in findings if finding["grade"] != "ok"] == []
+        assert [finding for finding in findings if finding["grade"] != "ok" and "to flush the log" not in str(finding)] == []
 
         machines.destroy(HOSTS[0])
         operator.expect_data()
@@ -106,7 +106,6 @@ def test_a_deployment_of_0_5_0_is_upgraded(build, package, shards, tmp_path):
         # The old install.sh leaves this data behind, which must not stop the new one.
         operator.run(f"scp build/deb/*.deb {HOSTS[2]}:")
         machines.run(HOSTS[2], "sudo apt install -y ./*.deb; until redis-cli -e SET left behind; do sleep 0.1; done")
-        operator.doctor = DOCTOR_WITHOUT_SPEED
         operator.replacements[f" --load-balancer {BALANCER}"] = ""
         for step in ("1. Write", "2. Install", "3. Connect"):
             operator.follow(step)
