@@ -207,6 +207,8 @@ def test_install_replaces_no_node_that_has_data(package, shards):
         begin(options="requirepass secret\n", flags="-a secret")
         run("redis-cli -e -a secret FLUSHALL; redis-cli -e -a secret FT.CREATE index SCHEMA name TAG")
         refusal("the service quorum has data")
-        run(f"redis-cli -e -a secret FT.DROPINDEX index; {install}; {install}")
+        # On some file systems, each copy changes the mtime of the file "applying".
+        run(f"""printf '#!/bin/sh\\ntouch -c applying; exec /bin/cp "$@"' | install /dev/stdin /usr/local/bin/cp
+            redis-cli -e -a secret FT.DROPINDEX index; {install}; {install}""")
         begin("quorum@old", "data /var/lib/quorum/old\nredis 7000\nport 7001\nhttp 7002\n", "-p 7000")
         assert run(f"{install}; redis-cli -p 7000 -n 5 GET order").endswith("paid\n")

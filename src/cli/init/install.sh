@@ -61,8 +61,9 @@ quote() {
     env printf %q "$1"
 }
 
+# The file "applying" holds no data. It is mapped into memory, so even reading it can change its mtime.
 node_files() { # data directory, action of find...
-    (cd "$1" && shift && find -L . -maxdepth 1 -type f ! -name reserve ! -name 'snapshot.copy*' "$@")
+    (cd "$1" && shift && find -L . -maxdepth 1 -type f ! -name reserve ! -name applying ! -name 'snapshot.copy*' "$@")
 }
 
 # Only a replay of the log shows whether keys remain, so this starts a copy of the node without a
