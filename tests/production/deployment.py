@@ -117,8 +117,7 @@ def deploy(build: Path, package: Path, shards: int) -> Iterator[Operator]:
     with Machines() as machines:
         operator = Operator(machines, shards)
         operator.prepare(build, package)
-        for host in HOSTS:
-            machines.create(host)
+        machines.create(*HOSTS)
         for step in ("1. Write", "2. Install", "3. Connect"):
             operator.follow(step)
         operator.start_balancer()

@@ -4,6 +4,7 @@ import os
 import subprocess
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -11,7 +12,13 @@ ROOT = Path(__file__).parents[2]
 IMAGE = "quorum-test-machine"
 OPERATOR = "10.0.0.100"
 FOR_SYSTEMD = ["--cgroupns=private", "--cap-add=SYS_ADMIN", "--security-opt=seccomp=unconfined",
-               "--tmpfs=/run", "--tmpfs=/run/lock", "-e", "container=docker"]
+               "--tmpfs=/run", "--tmpfs=/run/lock", "-e", "container=docker", f"--volume={IMAGE}:/image:ro", "--volume=/changes"]
+# Docker's driver fuse-overlayfs is slow. With it, the kernel's overlayfs serves most files, from a copy in a volume.
+BOOT = ["sh", "-ec", """[ ! -e /image/usr ] || for top in usr var etc; do
+        mkdir -p /changes/$top /changes/work-$top
+        [ $top != etc ] || cp /etc/hosts /etc/hostname /etc/resolv.conf /changes/etc
+        mount -t overlay -o lowerdir=/image/$top,upperdir=/changes/$top,workdir=/changes/work-$top overlay /$top
+    done; exec /lib/systemd/systemd"""]
 # The machines have no package mirror, so the image has what the page installs, and the package's libraries.
 RECIPE = """
 FROM {base}
@@ -27,7 +34,6 @@ USER root
 # These only cost time.
 RUN find /lib/systemd/system-generators -type f ! -name '*fstab*' -delete && systemctl mask systemd-logind timers.target && \\
     echo KexAlgorithms ecdh-sha2-nistp256 >>/etc/ssh/ssh_config
-CMD ["/lib/systemd/systemd"]
 """
 
 
@@ -43,18 +49,21 @@ def build_image(package: Path) -> None:
                                    cwd=ROOT, text=True).strip()
     needs = subprocess.check_output(["dpkg-deb", "--field", package, "Depends"], text=True)
     libraries = " ".join(need.split()[0] for need in needs.split(",")) + " libutf8proc2"  # Version 0.5.0 needs it.
-    docker("build", "-q", "-t", IMAGE, "-", text=RECIPE.format(base=base, libraries=libraries))
+    image = docker("build", "-q", "-t", IMAGE, "-", text=RECIPE.format(base=base, libraries=libraries)).strip()
+    if "fuse" in docker("info", "--format={{.Driver}}"):
+        docker("run", "--rm", "--network=none", f"--volume={IMAGE}:/image", IMAGE, "flock", "/image", "sh", "-ec",
+               f"[ -e /image/{image} ] || {{ rm -rf /image/*; cp -a /usr /var /etc /image; touch /image/{image}; }}")
 
 
 @contextmanager
 def lone_machine() -> Iterator[str]:
     """Yields the container of a machine that has only its own loopback interface, which it may configure."""
-    name = docker("run", "--pull=never", "-d", "--network=none", "--cap-add=NET_ADMIN", *FOR_SYSTEMD, IMAGE).strip()
+    name = docker("run", "--pull=never", "-d", "--network=none", "--cap-add=NET_ADMIN", *FOR_SYSTEMD, IMAGE, *BOOT).strip()
     try:
         docker("exec", name, "timeout", "300", "sh", "-c", "until systemctl -q is-active multi-user.target; do sleep 0.5; done")
         yield name
     finally:
-        docker("rm", "-f", name)
+        docker("rm", "-fv", name)
 
 
 class Machines:
@@ -79,15 +88,19 @@ class Machines:
     def name(self, host: str) -> str:
         return f"{self.network}-{host}"
 
-    def create(self, host: str) -> None:
+    def create(self, *hosts: str) -> None:
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self._create, hosts))
+
+    def _create(self, host: str) -> None:
         self.running.add(host)
         docker("run", "--pull=never", "-d", "--name", self.name(host), "--network", self.network, "--ip", host,
-               "--dns=127.0.0.1", *FOR_SYSTEMD, IMAGE)
+               "--dns=127.0.0.1", *FOR_SYSTEMD, IMAGE, *BOOT)
         self.run(host, "until systemctl -q is-active ssh systemd-user-sessions && [ ! -e /run/nologin ]; do sleep 0.5; done 2>/dev/null")
 
     def destroy(self, host: str) -> None:
         self.running.remove(host)
-        docker("rm", "-f", self.name(host))
+        docker("rm", "-fv", self.name(host))
 
     def run(self, host: str, script: str) -> str:
         """Runs a script as the user ops. Each command must succeed. Variables last until the next script."""

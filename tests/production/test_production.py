@@ -23,8 +23,7 @@ def test_the_page(build, package, shards):
     with Machines() as machines:
         operator = Operator(machines, shards)
         operator.prepare(build, package)
-        for host in HOSTS:
-            machines.create(host)
+        machines.create(*HOSTS)
         operator.follow("1. Write")
         operator.follow("2. Install")
         assert members(operator) == [HOSTS] * shards
@@ -101,8 +100,7 @@ def test_a_deployment_of_0_5_0_is_upgraded(build, package, shards, tmp_path):
 
         operator = Operator(machines, shards)
         operator.prepare(build, with_programs(package, old, tmp_path))
-        for host in HOSTS:
-            machines.create(host)
+        machines.create(*HOSTS)
         # The old install.sh leaves this data behind, which must not stop the new one.
         operator.run(f"scp build/deb/*.deb {HOSTS[2]}:")
         machines.run(HOSTS[2], "sudo apt install -y ./*.deb; until redis-cli -e SET left behind; do sleep 0.1; done")
