@@ -108,4 +108,5 @@ def test_failover_and_back(operator):
     replies = operator.run("touch stop; while [ -e stop ]; do sleep 0.1; done; cat load.log").splitlines()
     assert replies == [str(count + 1) for count in range(len(replies))]
     assert operator.run(f"{AS_APP} -h 10.0.0.1 MGET kept count").split() == ["2", replies[-1]]
-    operator.run(f"! ssh {STANDBY[0]} systemctl is-active quorum-archive")
+    archivers = [host for host in FIRST + STANDBY if machines.run(host, "systemctl is-active quorum-archive || true") == "active\n"]
+    assert archivers == (FIRST + STANDBY)[:2]
