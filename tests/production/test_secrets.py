@@ -77,7 +77,8 @@ def test_an_application_writes_while_a_rebuilt_deployment_changes_its_ca(build, 
 def test_a_restore_onto_mounted_disks_keeps_the_present_passwords(build, package, shards):
     with deploy(build, package, shards) as operator:
         operator.write_data()
-        if shards > 1:  # The second machine restores this shard.
+        if shards > 1:  # The second machine restores this shard, which has only two voters.
+            operator.doctor = operator.doctor.replace(" && ", " && !/^warning +shard 3.*add a third voter/ && ")
             operator.apply(f"quorumctl init add-shard {' '.join(HOSTS[1:])}")
         old = {user: password(operator, user) for user in ("default", "app", "archiver")}
         operator.apply("quorumctl init change-password admin")

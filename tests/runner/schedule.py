@@ -20,6 +20,8 @@ def _lane(scope: str) -> Lane:
 
 class LaneScheduling(LoadScopeScheduling):
     def _split_scope(self, nodeid: str) -> str:
+        if nodeid.startswith("production/"):  # These tests share one subnet, so one worker runs them all.
+            return "production"
         return Lane.ALONE.name if _lane(nodeid) is Lane.ALONE else nodeid.partition("::")[0]
 
     def _lanes_of(self, node) -> list[Lane]:
