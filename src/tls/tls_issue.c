@@ -142,8 +142,9 @@ static bool describe(X509 *certificate, X509 *issuer, const struct tls_request *
         X509_set_version(certificate, X509_VERSION_3) == 1 && serial != NULL &&
         BN_rand(serial, SERIAL_BITS, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
         BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) != NULL &&
-        X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
-                                   (const unsigned char *)request->name, -1, -1, 0) == 1 &&
+        (request->name == NULL ||
+         X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
+                                    (const unsigned char *)request->name, -1, -1, 0) == 1) &&
         X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) == 1 &&
         X509_time_adj_ex(X509_getm_notBefore(certificate), -1, 0, NULL) != NULL &&
         X509_time_adj_ex(X509_getm_notAfter(certificate), (int)request->days, 0, NULL) != NULL;
@@ -258,9 +259,17 @@ static X509 *find_lowest(STACK_OF(X509) * list)
     return NULL;
 }
 
+static int ignore_own_signature(int is_valid, X509_STORE_CTX *check)
+{
+    return is_valid || (X509_STORE_CTX_get_error(check) == X509_V_ERR_CERT_SIGNATURE_FAILURE &&
+                        X509_STORE_CTX_get_error_depth(check) == 0);
+}
+
+enum chain_check { CHAIN_STRICT, CHAIN_AT_ANY_TIME, CHAIN_OF_SAMPLE };
+
 /* Replaces the text by its verified chain. purpose is 0 for a CA, whose chain includes the root. */
 static const char *verify_chain(struct buf *text, struct slice authority, int purpose,
-                                bool checks_time)
+                                enum chain_check kind)
 {
     STACK_OF(X509) *list = read_list(buf_slice(text));
     STACK_OF(X509) *trusted = read_list(authority);
@@ -273,7 +282,10 @@ static const char *verify_chain(struct buf *text, struct slice authority, int pu
                X509_STORE_CTX_init(check, NULL, lowest, list) == 1 &&
                X509_STORE_CTX_set_purpose(check, purpose) == 1) {
         X509_STORE_CTX_set0_trusted_stack(check, trusted);
-        X509_STORE_CTX_set_flags(check, checks_time ? 0 : X509_V_FLAG_NO_CHECK_TIME);
+        X509_STORE_CTX_set_flags(check, kind == CHAIN_AT_ANY_TIME ? X509_V_FLAG_NO_CHECK_TIME : 0);
+        if (kind == CHAIN_OF_SAMPLE) {
+            X509_STORE_CTX_set_verify_cb(check, ignore_own_signature);
+        }
         const bool is_valid = X509_verify_cert(check) == 1;
         STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
         problem = is_valid && write_list(chain, sk_X509_num(chain) - (purpose != 0), text)
@@ -286,18 +298,49 @@ static const char *verify_chain(struct buf *text, struct slice authority, int pu
     return problem;
 }
 
+static const char *verify_node(struct buf *certificate, struct slice authority,
+                               enum chain_check kind)
+{
+    const char *problem = verify_chain(certificate, authority, X509_PURPOSE_SSL_SERVER, kind);
+    return problem != NULL ? problem
+                           : verify_chain(certificate, authority, X509_PURPOSE_SSL_CLIENT, kind);
+}
+
 const char *tls_issue_complete(struct buf *certificate, struct slice authority, bool checks_time)
 {
-    const char *problem =
-        verify_chain(certificate, authority, X509_PURPOSE_SSL_SERVER, checks_time);
-    return problem != NULL
-               ? problem
-               : verify_chain(certificate, authority, X509_PURPOSE_SSL_CLIENT, checks_time);
+    return verify_node(certificate, authority, checks_time ? CHAIN_STRICT : CHAIN_AT_ANY_TIME);
+}
+
+/* OpenSSL finds the sample's issuer only if it is signed with a key of the CA's type. The sample
+ * has no subject, because the CA may choose one. */
+const char *tls_issue_try_authority(struct slice authority, const char *hosts)
+{
+    const struct tls_request request = {.host = hosts, .days = 1, .omits_localhost = true};
+    X509 *ca = read_certificate(authority);
+    X509 *sample = X509_new();
+    EVP_PKEY_CTX *generator = EVP_PKEY_CTX_new(X509_get0_pubkey(ca), NULL);
+    EVP_PKEY *key = NULL;
+    BIO *written = BIO_new(BIO_s_mem());
+    struct buf text = {0};
+    const bool is_written =
+        sample != NULL && generator != NULL && EVP_PKEY_keygen_init(generator) == 1 &&
+        EVP_PKEY_keygen(generator, &key) == 1 && X509_set_pubkey(sample, key) == 1 &&
+        describe(sample, ca, &request) && X509_sign(sample, key, NULL) > 0 &&
+        PEM_write_bio_X509(written, sample) == 1;
+    const char *problem = take_text(written, is_written, &text)
+                              ? verify_node(&text, authority, CHAIN_OF_SAMPLE)
+                              : "its type of key is not supported";
+    X509_free(ca);
+    X509_free(sample);
+    EVP_PKEY_CTX_free(generator);
+    EVP_PKEY_free(key);
+    buf_deinit(&text);
+    return problem;
 }
 
 const char *tls_issue_order_authority(struct buf *chain)
 {
-    return verify_chain(chain, buf_slice(chain), 0, true);
+    return verify_chain(chain, buf_slice(chain), 0, CHAIN_STRICT);
 }
 
 bool tls_issue_edit_roots(struct buf *roots, struct slice removed, struct slice chain)

@@ -37,6 +37,10 @@ MUST_CHECK bool tls_issue_request(const struct tls_request *request, struct buf 
  * text as that certificate and its intermediates. Returns NULL, or what is wrong. */
 const char *tls_issue_complete(struct buf *certificate, struct slice authority, bool checks_time);
 
+/* Checks, without the CA's key, that its sorted chain permits a node's certificate for a list of
+ * hosts. Returns NULL, or what is wrong. */
+const char *tls_issue_try_authority(struct slice authority, const char *hosts);
+
 /* Verifies a CA's chain, and sorts it so that the root is last. Returns NULL, or what is wrong. */
 const char *tls_issue_order_authority(struct buf *chain);
 

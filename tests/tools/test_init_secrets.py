@@ -81,6 +81,19 @@ def test_an_intermediate_signs_with_its_key(sh):
 
 
 @only_files
+@pytest.mark.parametrize("key", [KEY, "-newkey rsa:2048 -nodes", "-newkey ed25519 -nodes"], ids=["ec", "rsa", "ed25519"])
+def test_an_unsuitable_ca_is_refused_in_the_first_step(sh, key):
+    sh(f"quorumctl init a.test b.test --load-balancer all.example; openssl req -x509 {key} -subj /CN=root -keyout root.key -out root.crt")
+    restrict = "openssl req -x509 -key root.key -subj /CN=root -out root.crt -addext "
+    for extension, cause in (("extendedKeyUsage=serverAuth", "purpose"), ("extendedKeyUsage=clientAuth", "purpose"),
+                             ("nameConstraints=excluded;DNS:b.test", "b.test: excluded"), ("nameConstraints=permitted;DNS:test", "subtree")):
+        sh(f"{restrict} '{extension}'")
+        for files in ("root.crt", "root.crt root.key"):
+            sh.refuses(f"change-ca {files}", cause)
+    sh(f"{restrict} extendedKeyUsage=serverAuth,clientAuth; quorumctl init change-ca root.crt")
+
+
+@only_files
 def test_a_ca_without_its_key_gets_requests(sh):
     sh(f"{COMPANY}; quorumctl init a.test b.test --load-balancer all.test; quorumctl init change-ca chain.crt")
     sh.refuses("switch-ca", "requests/HOST.csr", folder="deployment/machines")
@@ -179,6 +192,22 @@ def test_the_directory_is_rebuilt_from_the_machines(sh, version):
         for step in 'rebuild copies' change-ca switch-ca finish-ca; do quorumctl init $step; done""")
     sh.verify("deployment/ca.crt")
     assert sh.files()["secrets/cluster-secret"] == "the-rotated-secret\n"
+
+
+@only_files
+@pytest.mark.parametrize("newer", ["a.test", "b.test"])
+def test_a_rebuild_does_not_undo_a_change_that_one_machine_has(sh, newer):
+    def copy(*hosts: str) -> None:
+        for host in hosts:
+            shutil.copytree(sh.place / "deployment/machines" / host, sh.place / f"copies/{host}/quorum-deployment", dirs_exist_ok=True)
+
+    sh("quorumctl init a.test b.test; quorumctl init add-shard c.test")
+    copy("a.test", "b.test", "c.test")
+    sh("quorumctl init change-password app")
+    copy("c.test")
+    sh.refuses("rebuild copies --to rebuilt", "c.test has newer files", folder="rebuilt")
+    copy(newer)
+    sh("quorumctl init rebuild copies --to rebuilt; cmp rebuilt/secrets/app-password deployment/secrets/app-password")
 
 
 @only_files

@@ -68,6 +68,7 @@ struct signing {
     enum renewal renewal;
     struct authority signer;
     bool is_first_ca; /* its chain is ca.crt, which the operator may have replaced */
+    bool is_trial;    /* no signing requests are written */
     struct buf trusted;
     uint32_t unsigned_count;
 };
@@ -81,6 +82,15 @@ static const char *request_name(const char *host, const char *ending, char out[P
 {
     (void)snprintf(out, PATH_MAX, "requests/%s.%s", host, ending);
     return out;
+}
+
+static bool check_permitted(const char *host, const char *problem)
+{
+    return problem == NULL ||
+           init_files_fail("the CA cannot certify %s: %s. It must permit serverAuth, clientAuth "
+                           "and the names of the machines and the load balancer; choose another "
+                           "with 'quorumctl init change-ca'",
+                           host, problem);
 }
 
 /* A company's CA may have name constraints that exclude localhost. */
@@ -105,10 +115,7 @@ static bool sign_here(const struct signing *signing, struct tls_request request,
                       ? NULL
                       : tls_issue_complete(&out->certificate, request.ca_certificate, true);
     }
-    return problem == NULL ||
-           init_files_fail(
-               "the CA cannot certify %s: %s; choose another with 'quorumctl init change-ca'",
-               request.name, problem);
+    return check_permitted(request.name, problem);
 }
 
 /* Reads the signed certificate from requests/. If there is none, this leaves a signing request
@@ -177,6 +184,9 @@ static bool certify(struct signing *signing, const struct init_machine *machine,
     }
     if (is_done && !stays) {
         is_done = request.ca_key.size > 0 ? sign_here(signing, request, out)
+                  : signing->is_trial
+                      ? check_permitted(request.name,
+                                        tls_issue_try_authority(request.ca_certificate, hosts))
                   : signing->is_first_ca
                       ? init_files_fail("%s needs a certificate, but %s/" CA_KEY
                                         " is missing. Restore it from your copy of "
@@ -277,7 +287,24 @@ static bool read_authority(const char *chain_path, const char *key_path, struct 
                            key_path, chain_path);
 }
 
-bool init_ca_add(const char *directory, const char *chain_path, const char *key_path)
+/* Rehearses the switch, so that an unsuitable CA is refused before anybody trusts it. */
+static bool try_authority(const char *directory, const struct init_plan *plan,
+                          const struct authority *next)
+{
+    struct signing trial = {
+        .directory = directory, .renewal = RENEWS_KEYS, .signer = *next, .is_trial = true};
+    bool is_suitable = true;
+    for (uint32_t i = 0; i < plan->machines_count && is_suitable; i++) {
+        struct credential unused = {0};
+        is_suitable = certify(&trial, &plan->machines[i], plan->balancer, &unused);
+        buf_deinit(&unused.key);
+        buf_deinit(&unused.certificate);
+    }
+    return is_suitable;
+}
+
+bool init_ca_add(const char *directory, const struct init_plan *plan, const char *chain_path,
+                 const char *key_path)
 {
     if (chain_path == NULL && init_files_exist(directory, INIT_CA_NEXT) &&
         init_files_exist(directory, NEXT_KEY)) {
@@ -290,6 +317,7 @@ bool init_ca_add(const char *directory, const char *chain_path, const char *key_
     struct buf trusted = {0};
     const bool is_done = (chain_path == NULL ? make_authority(&next)
                                              : read_authority(chain_path, key_path, &next)) &&
+                         try_authority(directory, plan, &next) &&
                          init_files_read(directory, INIT_CA_TRUSTED, &trusted) &&
                          (init_files_exist(directory, INIT_CA_HISTORY) ||
                           edit_roots(directory, INIT_CA_HISTORY, none, buf_slice(&trusted))) &&

@@ -27,7 +27,8 @@ MUST_CHECK bool init_ca_certify(const char *directory, const struct init_plan *p
 
 /* Step 1 of a change also trusts the CA in these files. key_path may be NULL. If chain_path is
  * NULL too, a CA is created. */
-MUST_CHECK bool init_ca_add(const char *directory, const char *chain_path, const char *key_path);
+MUST_CHECK bool init_ca_add(const char *directory, const struct init_plan *plan,
+                            const char *chain_path, const char *key_path);
 
 /* Step 2 gives all machines new keys, and certificates from that CA. */
 MUST_CHECK bool init_ca_switch(const char *directory, const struct init_plan *plan);

@@ -77,7 +77,7 @@ bool init_change_run(const struct init_change *change, const struct init_plan *p
     case INIT_FINISH_PASSWORD:
         return init_files_remove(change->directory, init_secret_names[change->password].old_file);
     case INIT_CHANGE_CA:
-        return init_ca_add(change->directory, arguments[1], arguments[2]);
+        return init_ca_add(change->directory, plan, arguments[1], arguments[2]);
     case INIT_SWITCH_CA:
         return init_ca_switch(change->directory, plan);
     case INIT_FINISH_CA:
