@@ -128,6 +128,7 @@ def test_files_may_be_saved_by_an_editor(build, tmp_path):
     ("a b A", "listed twice"), ("a b ../c", "only a host name"), ("10.0.0.256", "neither a host name"), ("localhost b c", "make cluster"),
     ("a b c --zones x,y", "one zone for each"), ("a b --zones x,y,z", "one zone for each"), ("a b c --memory 16", "with a unit"), ("ad-machine d", "add-machine"),
     ("fd00::1 fd00:0::1", "listed twice"), ("a b c --archive /home/me/a", "/srv"),
+    ("a b c --load-balancer lb,B", "uses the nodes' ports"), ("fd00::1 --load-balancer [fd00:0::1]", "uses the nodes' ports"),
     ("a b c --memory 1.5gb", "1500mb"), ("a b c --archive backups", "absolute path"), ("a b c --shards 65", "64 shards")])
 def test_a_mistake_writes_nothing(build, tmp_path, line, remedy):
     done = quorumctl(build, "init", "--to", tmp_path / "new", *line.split())
@@ -201,3 +202,31 @@ def test_an_old_copy_stays_older_than_a_change_of_secrets(build, tmp_path):
     for _ in range(2):
         init(build, tmp_path / "old")
     assert revision("old") < revision("new")
+
+
+@only_files
+def test_only_remove_shard_leaves_a_shard_without_machines(build, tmp_path):
+    init(build, tmp_path, "a")
+    init(build, tmp_path, "add-shard", "b")
+    for host in "ab":
+        assert "would have no machine" in quorumctl(build, "init", "--to", tmp_path, "remove-machine", host).stderr
+    with (tmp_path / "plan").open("a") as plan:
+        plan.write("shard\n")
+    assert "shard HOST" in quorumctl(build, "init", "--to", tmp_path).stderr
+
+
+@only_files
+@pytest.mark.parametrize(("line", "clashes"), [("redis 7379", True), ("redis 26379", True), ("sentinel-port 26379", True), ("redis 7380", False)])
+def test_the_installation_finds_another_node_on_a_port_for_clients(build, tmp_path, line, clashes):
+    """Runs only that check of install.sh, with the test's directory in place of /etc."""
+    init(build, tmp_path, "a", "--clients", "sentinel,cluster")
+    script, settings = tmp_path / "machines/a/install.sh", tmp_path / "etc/quorum"
+    functions, _ = script.read_text().replace("/etc/", f"{tmp_path}/etc/").split("\naction=")
+    script.write_text(f"""{functions}
+        quorumctl={build.resolve()}/quorumctl settings={settings}
+        find_other_directories() {{ :; }}
+        is_empty() {{ echo "$1"; }}
+        check_other_nodes""")
+    settings.mkdir(parents=True)
+    (settings / "other.conf").write_text(f"data {tmp_path}/other\nport 5001\nhttp 5002\nredis 5003\n{line}\n")
+    assert subprocess.check_output(["sh", script], text=True) == f"{tmp_path}/other\n" * clashes

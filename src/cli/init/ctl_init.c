@@ -90,9 +90,8 @@ static const char *add_shards(struct init_job *job)
     }
     uint64_t shards = 0;
     for (uint64_t i = 0; i < count; i++) { /* The cluster also takes the lowest free numbers. */
-        shards |= plan->removed_shards != 0 ? plan->removed_shards & -plan->removed_shards
-                                            : UINT64_C(1) << plan->shards_count++;
-        plan->removed_shards &= ~shards;
+        const uint64_t unused = init_plan_removed_shards(plan) & ~shards;
+        shards |= unused != 0 ? unused & -unused : UINT64_C(1) << plan->shards_count++;
     }
     if (job->hosts_count == 0 && !job->is_new) {
         for (; job->hosts_count < init_plan_count_members(plan, 0); job->hosts_count++) {
@@ -123,7 +122,7 @@ static const char *compare(struct init_job *job)
 static const char *add_machines(struct init_job *job)
 {
     const struct init_plan *plan = &job->plan;
-    const uint64_t all = first_shards(plan->shards_count) & ~plan->removed_shards;
+    const uint64_t all = first_shards(plan->shards_count) & ~init_plan_removed_shards(plan);
     struct slot_set numbers = {{0}};
     struct slot_range beyond;
     const uint32_t known = plan->machines_count;
@@ -158,16 +157,18 @@ static const char *remove_machine(struct init_job *job)
         return blame(job, job->hosts[0],
                      "the deployment has no such machine; its file 'plan' lists them");
     }
-    job->removed = *machine;
     init_plan_remove(&job->plan, machine);
-    return NULL;
+    return init_plan_count_shards(&job->plan) == init_plan_count_shards(&job->former)
+               ? NULL
+               : "a shard would have no machine; add another one first";
 }
 
 static const char *remove_shard(struct init_job *job)
 {
     uint64_t shard;
     if (job->hosts_count != 1 || !number_parse_uint64(job->hosts[0], &shard) ||
-        shard >= job->plan.shards_count || (job->plan.removed_shards >> shard & 1) != 0) {
+        shard >= job->plan.shards_count ||
+        init_plan_count_members(&job->plan, (uint32_t)shard) == 0) {
         return "remove-shard takes the number of one of the deployment's shards";
     }
     if (shard == 0) {

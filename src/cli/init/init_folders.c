@@ -202,7 +202,7 @@ static void write_variables(struct job *job, const struct init_machine *machine)
         buf_append_format(out, "\"\n");
     }
     buf_append_format(out, "REMOVED_SHARDS=\"");
-    for (uint64_t left = plan->removed_shards; left != 0; left &= left - 1) {
+    for (uint64_t left = init_plan_removed_shards(plan); left != 0; left &= left - 1) {
         buf_append_format(out, " %d", __builtin_ctzll(left));
     }
     buf_append_format(out, "\"\n");
@@ -282,7 +282,7 @@ bool init_folders_write(const char *directory, const struct init_plan *plan,
 {
     struct job job = {.directory = directory, .plan = plan, .secrets = secrets};
     write_profile(&job, init_plan_member(plan, 0, 0));
-    if (plan->removed_shards != 0) {
+    if (init_plan_removed_shards(plan) != 0) {
         save(&job, "retire-shard.sh", between(init_script_begin, init_script_end));
     }
     if (plan->balancer[0] != '\0') {

@@ -203,9 +203,8 @@ const char *init_plan_set_clients(struct init_plan *plan, struct slice kinds)
 
 void init_plan_remove_shard(struct init_plan *plan, uint32_t shard)
 {
-    plan->removed_shards |= UINT64_C(1) << shard;
     for (uint32_t i = plan->machines_count; i-- > 0;) {
-        plan->machines[i].shards &= ~plan->removed_shards;
+        plan->machines[i].shards &= ~(UINT64_C(1) << shard);
         if (plan->machines[i].shards == 0) {
             init_plan_remove(plan, &plan->machines[i]);
         }
@@ -219,6 +218,15 @@ uint32_t init_plan_count_members(const struct init_plan *plan, uint32_t shard)
         count += init_machine_has(&plan->machines[i], shard);
     }
     return count;
+}
+
+uint64_t init_plan_removed_shards(const struct init_plan *plan)
+{
+    uint64_t removed = 0;
+    for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
+        removed |= (uint64_t)(init_plan_count_members(plan, shard) == 0) << shard;
+    }
+    return removed;
 }
 
 const struct init_machine *init_plan_member(const struct init_plan *plan, uint32_t shard,
@@ -270,10 +278,10 @@ const char *init_plan_check(const struct init_plan *plan)
     }
     for (uint32_t i = 0; i < plan->shards_count && problem == NULL; i++) {
         const uint32_t count = init_plan_count_members(plan, i);
-        if (i > 0 && (plan->removed_shards >> i & 1) != 0) {
+        if (i > 0 && count == 0) {
             continue;
         }
-        problem = count == 0 ? "a shard would have no machine; add another one first"
+        problem = count == 0 ? "shard 0 cannot be removed; list its machines in the file 'plan'"
                   : init_plan_count_voters(plan, i) == 0
                       ? "a shard would have only standby machines; use switch-over or fail-over to "
                         "make them voters"
@@ -299,8 +307,6 @@ static const char *take_shard(struct init_plan *plan, const struct config_words 
         }
         machine->shards |= UINT64_C(1) << plan->shards_count;
     }
-    plan->removed_shards |= (uint64_t)slice_is_word(words->items[0], "removed-shard")
-                            << plan->shards_count;
     plan->shards_count++;
     return NULL;
 }
@@ -309,8 +315,7 @@ static const char *take_line(const struct config_words *words, void *context)
 {
     const struct slice *items = words->items;
     struct init_machine *machine;
-    if (slice_is_word(items[0], "shard") ||
-        (slice_is_word(items[0], "removed-shard") && words->count == 1)) {
+    if (slice_is_word(items[0], words->count == 1 ? "removed-shard" : "shard")) {
         return take_shard(context, words);
     }
     const bool is_standby = slice_is_word(items[0], "standby");
@@ -375,7 +380,7 @@ void init_plan_write(const struct init_plan *plan, struct buf *out)
     }
     for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
         buf_append_format(out,
-                          (plan->removed_shards >> shard & 1) != 0 ? "removed-shard" : "shard");
+                          init_plan_count_members(plan, shard) == 0 ? "removed-shard" : "shard");
         for (uint32_t i = 0; i < init_plan_count_members(plan, shard); i++) {
             buf_append_format(out, " %s", init_plan_member(plan, shard, i)->host);
         }

@@ -51,8 +51,7 @@ struct init_machine {
 struct init_plan {
     struct init_machine machines[INIT_MACHINES_MAX];
     uint32_t machines_count;
-    uint32_t shards_count;   /* including the removed ones */
-    uint64_t removed_shards; /* a bit for each; they have no machines */
+    uint32_t shards_count; /* including the removed ones, which have no machines */
     uint64_t revision;
     uint64_t memory_bytes;              /* 0: all of it */
     char archive[INIT_ARCHIVE_BYTES];   /* "": none */
@@ -66,10 +65,13 @@ static inline bool init_machine_has(const struct init_machine *machine, uint32_t
     return (machine->shards >> shard & 1) != 0;
 }
 
+/* Returns a bit for each removed shard. */
+uint64_t init_plan_removed_shards(const struct init_plan *plan);
+
 /* The number of shards, without the removed ones. */
 static inline uint32_t init_plan_count_shards(const struct init_plan *plan)
 {
-    return plan->shards_count - (uint32_t)__builtin_popcountll(plan->removed_shards);
+    return plan->shards_count - (uint32_t)__builtin_popcountll(init_plan_removed_shards(plan));
 }
 
 /* Appends HOST:PORT. */

@@ -33,27 +33,28 @@ static void put_install(const struct init_job *job, struct buf *out)
         has_ipv6 ? "\"[$host]\"" : "$host");
 }
 
-static void put_removal(const struct init_job *job, struct buf *out)
+static void put_removal(struct init_job *job, struct buf *out)
 {
+    const struct init_machine *removed = init_plan_find(&job->former, job->hosts[0]);
     buf_append_format(out,
                       "\nRemove the machine's nodes from the cluster, and then stop them:\n\n");
     for (uint32_t shard = 0; shard < job->plan.shards_count; shard++) {
-        if (init_machine_has(&job->removed, shard)) {
-            buf_append_format(out, "    quorumctl remove %s -h %s -p %u\n", job->removed.id,
+        if (init_machine_has(removed, shard)) {
+            buf_append_format(out, "    quorumctl remove %s -h %s -p %u\n", removed->id,
                               init_plan_member(&job->plan, shard, 0)->host,
                               INIT_REDIS_PORT + shard);
         }
     }
     buf_append_format(out, "    ssh -t %s \"sudo systemctl disable --now quorum-archive",
-                      job->removed.host);
+                      removed->host);
     for (uint32_t shard = 0; shard < job->plan.shards_count; shard++) {
-        if (init_machine_has(&job->removed, shard)) {
+        if (init_machine_has(removed, shard)) {
             buf_append_format(out, " quorum@%u", shard);
         }
     }
     buf_append_format(out, "\"\n    rm -r ");
     put_path(job, "machines/", out);
-    buf_append_format(out, "%s\n", job->removed.host);
+    buf_append_format(out, "%s\n", removed->host);
 }
 
 static void put_profile(const struct init_job *job, struct buf *out)

@@ -27,7 +27,6 @@ struct init_job {
     uint32_t hosts_count;
     struct init_plan plan;
     struct init_plan former; /* before this command */
-    struct init_machine removed;
     uint32_t removed_shard;
     struct init_secrets secrets;
     struct init_change change;

@@ -206,11 +206,7 @@ bool config_take_address(struct slice *list, struct slice *out)
     if (list->size == 0) {
         return false;
     }
-    const uint8_t *comma = find(*list, ',');
-    size_t size = comma == NULL ? list->size : (size_t)(comma - list->bytes);
-    size_t taken = comma == NULL ? size : size + 1;
-    *out = slice_of(list->bytes, size);
-    *list = slice_of(list->bytes + taken, list->size - taken);
+    *out = slice_take_item(list);
     return true;
 }
 
