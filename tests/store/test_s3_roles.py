@@ -29,6 +29,7 @@ SOURCES = {
     "instance": ({"AWS_EC2_METADATA_DISABLED": "false"}, ""),
     "role from keys": ({}, ROLE + "source_profile = base\nexternal_id = x=y\nduration_seconds = 3600\n[profile base]\n"
                                   f"aws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}"),
+    "role beside half a key": (POD, ROLE + "credential_source = EcsContainer\naws_access_key_id = left-over"),
     "role from an instance": ({}, ROLE + "credential_source = Ec2InstanceMetadata"),
     "role from a role": (POD, ROLE + f"source_profile = base\n[profile base]\n{ROLE}credential_source = EcsContainer"),
 }

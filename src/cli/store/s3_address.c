@@ -59,10 +59,43 @@ enum store_outcome s3_address_parse(struct store_status *status, const char *url
     return outcome;
 }
 
-static void locate_at_amazon(struct s3_address *address, const char *service)
+static const char *region_of(const struct s3_profile *profile)
 {
-    (void)snprintf(address->host, sizeof(address->host), "%s.%s.amazonaws.com%s", service,
-                   address->region, strncmp(address->region, "cn-", 3) == 0 ? ".cn" : "");
+    return profile->values[S3_REGION] == NULL ? "us-east-1" : profile->values[S3_REGION];
+}
+
+/* As in botocore, the regions fips-NAME and NAME-fips mean the FIPS endpoints of NAME. */
+static struct slice without_fips(const char *region)
+{
+    const size_t affix = strlen("fips-");
+    const struct slice name = slice_of_string(region);
+    return strncmp(region, "fips-", affix) == 0 ? slice_of_string(region + affix)
+           : slice_ends_with(name, "-fips")     ? slice_of(region, name.size - affix)
+                                                : name;
+}
+
+bool s3_address_has_fips_region(const struct s3_profile *profile)
+{
+    return without_fips(region_of(profile)).size < strlen(region_of(profile));
+}
+
+/* Only a FIPS region changes the host, because no earlier version could reach one. Otherwise, an
+ * upgrade could move a working archiver to a host that its firewall blocks. */
+static void locate_at_amazon(const struct s3_profile *profile, struct s3_address *address,
+                             const char *service)
+{
+    const struct slice region = without_fips(address->region);
+    memmove(address->region, region.bytes, region.size);
+    address->region[region.size] = '\0';
+    const bool is_sts = strcmp(service, "sts") == 0;
+    const bool is_fips = s3_address_has_fips_region(profile);
+    const bool is_dual = is_fips && s3_profile_is_true(profile, S3_DUAL_STACK);
+    const bool is_always_fips = is_sts && !is_dual && strncmp(address->region, "us-gov-", 7) == 0;
+    (void)snprintf(address->host, sizeof(address->host), "%s%s%s.%s.%s%s", service,
+                   is_fips && !is_always_fips ? "-fips" : "",
+                   is_dual && !is_sts ? ".dualstack" : "", address->region,
+                   is_dual && is_sts ? "api.aws" : "amazonaws.com",
+                   strncmp(address->region, "cn-", 3) == 0 ? ".cn" : "");
     address->base_path[0] = '\0';
     address->is_https = true;
 }
@@ -107,11 +140,12 @@ static bool is_region(const char *text)
 }
 
 /* Sets the address of a service without a bucket. The region must be set. */
-static bool locate_service(struct s3_address *address, const char *service, const char *endpoint)
+static bool locate_service(const struct s3_profile *profile, struct s3_address *address,
+                           const char *service, const char *endpoint)
 {
     address->is_amazon = endpoint == NULL;
     if (address->is_amazon) {
-        locate_at_amazon(address, service);
+        locate_at_amazon(profile, address, service);
     }
     return address->is_amazon || locate_at_endpoint(address, endpoint);
 }
@@ -132,7 +166,7 @@ static bool is_bucket_in_host(const struct s3_address *address, const char *styl
 
 static bool locate_bucket(const struct s3_profile *profile, struct s3_address *address)
 {
-    if (!locate_service(address, "s3", profile->values[S3_ENDPOINT])) {
+    if (!locate_service(profile, address, "s3", profile->values[S3_ENDPOINT])) {
         return false;
     }
     const struct s3_address server = *address;
@@ -144,11 +178,6 @@ static bool locate_bucket(const struct s3_profile *profile, struct s3_address *a
                        server.base_path, server.bucket);
     }
     return true;
-}
-
-static const char *region_of(const struct s3_profile *profile)
-{
-    return profile->values[S3_REGION] == NULL ? "us-east-1" : profile->values[S3_REGION];
 }
 
 enum store_outcome s3_address_locate(struct store_status *status, const struct s3_profile *profile,
@@ -189,7 +218,7 @@ enum store_outcome s3_address_locate_sts(struct store_status *status,
                                          struct s3_address *address)
 {
     (void)snprintf(address->region, sizeof(address->region), "%s", region_of(profile));
-    return locate_service(address, "sts", profile->values[S3_STS_ENDPOINT])
+    return locate_service(profile, address, "sts", profile->values[S3_STS_ENDPOINT])
                ? STORE_OK
                : store_fail(status, STORE_REFUSED, "the endpoint of STS is no valid URL");
 }

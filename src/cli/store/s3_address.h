@@ -34,6 +34,9 @@ MUST_CHECK enum store_outcome s3_address_locate(struct store_status *status,
 bool s3_address_correct_region(const struct s3_profile *profile, const char *region,
                                struct s3_address *address);
 
+/* Whether the region has a name such as fips-us-east-1. */
+bool s3_address_has_fips_region(const struct s3_profile *profile);
+
 /* Sets the region, the host and the path of STS. */
 MUST_CHECK enum store_outcome s3_address_locate_sts(struct store_status *status,
                                                     const struct s3_profile *profile,

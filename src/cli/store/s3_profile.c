@@ -100,3 +100,8 @@ void s3_profile_refresh(struct s3_profile *profile)
     }
     s3_profile_deinit(&fresh);
 }
+
+bool s3_profile_is_true(const struct s3_profile *profile, enum s3_setting setting)
+{
+    return profile->values[setting] != NULL && strcasecmp(profile->values[setting], "true") == 0;
+}

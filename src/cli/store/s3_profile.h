@@ -33,4 +33,6 @@ void s3_profile_deinit(struct s3_profile *profile);
  * a file. The source stays if the files are now invalid, or would select another kind of source. */
 void s3_profile_refresh(struct s3_profile *profile);
 
+bool s3_profile_is_true(const struct s3_profile *profile, enum s3_setting setting);
+
 #endif

@@ -274,6 +274,12 @@ static enum store_outcome choose_in_profile(const struct choice *choice, struct 
     for (size_t i = 0; i < S3_CONFIG_FILES && outcome == STORE_MISSING; i++) {
         outcome = choose_keys(choice, &choice->config->files[i]);
     }
+    /* Unusable keys have never worked, so the role beside them applies, as in botocore. */
+    if (outcome == STORE_REFUSED && choice->source->count == 1 &&
+        get(choice, "role_arn").size > 0) {
+        s3_source_deinit(choice->source);
+        outcome = STORE_MISSING;
+    }
     choice->source->ignores_role = outcome == STORE_OK && choice->source->count == 1 &&
                                    (get(choice, "role_arn").size > 0 || is_set(WEB_TOKEN_FILE));
     outcome = outcome == STORE_MISSING ? choose_role(choice, next) : outcome;

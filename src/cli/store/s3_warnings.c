@@ -3,11 +3,6 @@
 
 #include "base/logger.h"
 
-static bool is_true(const char *value)
-{
-    return value != NULL && strcasecmp(value, "true") == 0;
-}
-
 void s3_warnings_log(const struct s3_profile *profile, const struct s3_address *address)
 {
     if (profile->source.ignores_role) {
@@ -17,9 +12,9 @@ void s3_warnings_log(const struct s3_profile *profile, const struct s3_address *
                    "the role needs them",
                    s3_source_origin(&profile->source));
     }
-    const bool is_fips = is_true(profile->values[S3_FIPS]);
-    const bool is_dual = is_true(profile->values[S3_DUAL_STACK]);
-    if (!is_fips && !is_dual) {
+    const bool is_fips = s3_profile_is_true(profile, S3_FIPS);
+    const bool is_dual = s3_profile_is_true(profile, S3_DUAL_STACK);
+    if ((!is_fips && !is_dual) || s3_address_has_fips_region(profile)) {
         return;
     }
     const char *kind = !is_dual ? "FIPS" : is_fips ? "FIPS and dual-stack" : "dual-stack";

@@ -208,6 +208,32 @@ UNIT_TEST(s3, fips_and_dual_stack_get_a_warning_that_names_their_endpoint)
         warns("[default]\nuse_fips_endpoint=true\nendpoint_url=http://a", S3_FROM_KEYS, "warning"));
 }
 
+/* The hosts of the FIPS regions are those of botocore 1.43. */
+UNIT_TEST(s3, only_a_fips_region_changes_the_hosts)
+{
+    static const char *const cases[][3] = {
+        {"[default]\nregion=fips-us-east-1", "abc.s3-fips.us-east-1.amazonaws.com",
+         "sts-fips.us-east-1.amazonaws.com"},
+        {"[default]\nregion=us-gov-west-1-fips", "abc.s3-fips.us-gov-west-1.amazonaws.com",
+         "sts.us-gov-west-1.amazonaws.com"},
+        {"[default]\nregion=us-east-2-fips\nuse_dualstack_endpoint=true",
+         "abc.s3-fips.dualstack.us-east-2.amazonaws.com", "sts-fips.us-east-2.api.aws"},
+        {"[default]\nuse_fips_endpoint=true\nuse_dualstack_endpoint=true",
+         "abc.s3.us-east-1.amazonaws.com", "sts.us-east-1.amazonaws.com"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct s3_profile profile = profile_of(cases[i][0]);
+        CU_ASSERT_EQUAL(s3_address_parse(&status, "s3://abc", &address), STORE_OK);
+        CU_ASSERT_EQUAL(s3_address_locate(&status, &profile, &address), STORE_OK);
+        CU_ASSERT_STRING_EQUAL(address.host, cases[i][1]);
+        CU_ASSERT_PTR_NULL(strstr(address.region, "fips"));
+        CU_ASSERT_EQUAL(s3_address_locate_sts(&status, &profile, &address), STORE_OK);
+        CU_ASSERT_STRING_EQUAL(address.host, cases[i][2]);
+        s3_profile_deinit(&profile);
+    }
+    CU_ASSERT_FALSE(warns(cases[2][0], S3_FROM_ROLE, "warning"));
+}
+
 UNIT_TEST(s3, the_config_file_names_an_endpoint_in_three_ways)
 {
     check_endpoint("[default]\nendpoint_url = http://a\n", "http://a");
