@@ -70,6 +70,18 @@ groups:
           description: >-
             Run quorumctl status to see its progress. If it is not gaining, check its network link,
             disk and CPU, or reduce the writes.
+      - alert: QuorumStandbyLags
+        # Only the leader knows what a learner that is cut off lacks.
+        expr: >-
+          quorum_raft_peer_lag_entries and quorum_raft_peer_is_learner == 1
+          and quorum_raft_peer_match_index
+            < quorum_raft_peer_match_index offset 1m + quorum_raft_peer_lag_entries offset 1m
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A failover to {{ $labels.peer }} would lose up to {{ $value }} log entries.'
+          description: Check that the learner runs, and check its network link, disk and CPU.
       - alert: QuorumManyLeaderChanges
         expr: >-
           max without (instance) (increase(quorum_raft_leader_changes_seen_total[15m])) > 3
@@ -98,30 +110,10 @@ groups:
             Compare it with ping. If ping is fast, one of the two machines is short of CPU time.
 
       # ---- Findings of the nodes' health rules ----
-      - alert: QuorumDeploymentIncomplete
-        expr: >-
-          max without (instance) (quorum_health_findings{
-            rule=~"member_missing|shard_missing|archiver_missing|standby_archiver_missing"}) > 0
-        for: 10s
-        labels:
-          severity: critical
-        annotations:
-          summary: 'A part of the deployment is not running: {{ $labels.rule }}.'
-          description: Run quorumctl status, which names the part and the remedy.
-      - alert: QuorumExpectedMemberDown
-        expr: >-
-          max without (instance, rule) (quorum_health_findings{rule="member_down"}
-            and ignoring (rule) quorum_health_expects_members == 1) > 0
-        for: 30s
-        labels:
-          severity: warning
-        annotations:
-          summary: '{{ $value }} of the expected nodes do not respond to their peers.'
-          description: Run quorumctl status, which names the nodes and the remedy.
       - alert: QuorumNeedsAttention
         expr: >-
           quorum_health_findings{rule=~"not_ready|maxmemory_too_high|disk_short|options_differ|roles_differ"} > 0
-          or quorum_health_findings{rule=~"certificate_early|certificate_rejected|shard_removed"} > 0
+          or quorum_health_findings{rule=~"certificate_early|certificate_rejected|shard_removed|address_limit_low"} > 0
         for: 15m
         labels:
           severity: warning
@@ -470,3 +462,28 @@ groups:
           description: >-
             Compare the targets with quorumctl shards. Start the missing nodes, or add their targets
             with the label shard.
+
+  # The short interval lets these alerts fire within a minute, if the nodes are scraped every 15 s.
+  - name: quorum-deployment
+    interval: 5s
+    rules:
+      - alert: QuorumDeploymentIncomplete
+        expr: >-
+          max without (instance) (quorum_health_findings{
+            rule=~"member_missing|shard_missing|archiver_missing|standby_archiver_missing"}) > 0
+        for: 10s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A part of the deployment is not running: {{ $labels.rule }}.'
+          description: Run quorumctl status, which names the part and the remedy.
+      - alert: QuorumExpectedMemberDown
+        expr: >-
+          max without (instance, rule) (quorum_health_findings{rule="member_down"}
+            and ignoring (rule) quorum_health_expects_members == 1) > 0
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} of the expected nodes do not respond to their peers.'
+          description: Run quorumctl status, which names the nodes and the remedy.

@@ -81,28 +81,42 @@ bool health_if_all_quarantined(struct health_check *check)
     return all_responding_voters(check->view, cannot_apply) && !health_if_state_lost(check);
 }
 
+/* A leader that has not stepped down yet refills an empty voter, but cannot give it back its vote.
+ */
+static bool has_lost_data(const struct health_member *member)
+{
+    return member->responds && (member->next_index == 1 ||
+                                (member->lacks_vote && strcmp(member->role, "learner") != 0));
+}
+
 /* If starting the voters that are down would give a majority, nobody should risk a recovery. */
 bool health_if_majority_empty(struct health_check *check)
 {
     const struct health_view *view = check->view;
+    const struct health_member *end = view->members + view->members_count;
     int empty = 0;
     int survivors = 0;
-    bool has_data = false;
-    for (int i = 0; i < view->members_count; i++) {
-        const struct health_member *member = &view->members[i];
-        if (!member->responds || member->next_index != 1) {
+    uint64_t intact_next_index = 1;
+    for (const struct health_member *member = view->members; member < end; member++) {
+        if (member->responds && !has_lost_data(member)) {
+            intact_next_index = max_u64(intact_next_index, member->next_index);
+        }
+    }
+    for (const struct health_member *member = view->members; member < end; member++) {
+        if (!has_lost_data(member) || member->next_index > intact_next_index) {
             add_to_list(&check->values[1], slice_of_string(member->id));
-            has_data |= member->responds && member->next_index > 1;
             survivors++;
-        } else if (responds_as(member, "voter")) {
+        }
+        if (has_lost_data(member) &&
+            (responds_as(member, "voter") || responds_as(member, "joining"))) {
             add_to_list(&check->values[0], slice_of_string(member->id));
-            empty++;
+            empty += responds_as(member, "voter");
         }
     }
     if (survivors > 1) {
         PUT(2, " (only the one whose log ends latest; see quorumctl recover --help)");
     }
-    return !view->has_majority && has_data && empty > 0 && 2 * empty >= view->voters;
+    return !view->has_majority && intact_next_index > 1 && empty > 0 && 2 * empty >= view->voters;
 }
 
 bool health_if_no_leader(struct health_check *check)
@@ -424,6 +438,11 @@ bool health_if_clients_near_limit(struct health_check *check)
     return is_near(check, number_of(check, "connected_clients"), number_of(check, "maxclients"));
 }
 
+bool health_if_address_limit_low(struct health_check *check)
+{
+    return number_of(check, "address_limit_is_low") != 0;
+}
+
 bool health_if_options_differ(struct health_check *check)
 {
     char field[32];
@@ -456,6 +475,45 @@ bool health_if_certificate_expired(struct health_check *check)
     }
     PUT(1, "%s", days + 1);
     return true;
+}
+
+/* ---- Advice on a node's machine ---- */
+
+double health_flush_ms(const char *info)
+{
+    const uint64_t flushes = info_text_number(info, "raft_db_commits", 0);
+    const uint64_t us = info_text_number(info, "raft_db_fsync_usec", UINT64_MAX);
+    return flushes == 0 || us == UINT64_MAX ? -1 : (double)us / (double)flushes / 1000;
+}
+
+bool health_if_disk_slow(struct health_check *check)
+{
+    const double flush_ms = health_flush_ms(check->info);
+    PUT(1, "%.0f", flush_ms);
+    return flush_ms > HEALTH_FLUSH_SLOW_MS;
+}
+
+/* Old versions of rows, a merge and a copy for a backup or another node need the rest. */
+bool health_if_disk_small(struct health_check *check)
+{
+    enum { DISK_FACTOR = 5, DISK_BASE_BYTES = 400 * 1024 * 1024 };
+    const uint64_t disk = info_text_number(check->info, "disk_size_bytes", UINT64_MAX);
+    const uint64_t fitting = minus_u64(disk, DISK_BASE_BYTES) / DISK_FACTOR;
+    info_text_put_size(&check->values[0], disk);
+    if (fitting > 0) {
+        PUT(2, ", or lower maxdata to ");
+        info_text_put_size(&check->values[1], fitting);
+    }
+    return fitting < number_of(check, "maxdata");
+}
+
+bool health_if_memory_small(struct health_check *check)
+{
+    /* Below this limit, the data and a script that uses all of its 256 MB do not fit together. */
+    enum { SCRIPT_LIMIT_BYTES_MIN = 512 * 1024 * 1024 };
+    const uint64_t limit = number_of(check, "memory_limit");
+    info_text_put_size(&check->values[0], limit);
+    return limit != 0 && limit < SCRIPT_LIMIT_BYTES_MIN;
 }
 
 /* ---- What a node knows about other nodes and shards ---- */

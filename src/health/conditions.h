@@ -5,7 +5,7 @@
 #include "base/buf.h"
 #include "base/limits.h"
 
-enum { HEALTH_ARCHIVE_LAG_MS = 60 * 1000, HEALTH_CERTIFICATE_DAYS = 30 };
+enum { HEALTH_ARCHIVE_LAG_MS = 60 * 1000, HEALTH_CERTIFICATE_DAYS = 30, HEALTH_FLUSH_SLOW_MS = 20 };
 
 /* All texts are borrowed. Only those marked optional may be NULL. */
 struct health_member {
@@ -18,6 +18,7 @@ struct health_member {
     bool responds;
     bool is_behind;
     bool is_disk_low;
+    bool lacks_vote;     /* by its own report */
     uint64_t next_index; /* after its last log entry, so 1 without data; 0: not known */
 };
 
@@ -46,6 +47,9 @@ uint64_t health_archive_lag_ms(const struct health_view *view);
 
 /* Whether the node with this INFO may lack the disk space for a snapshot or a merge. */
 bool health_lacks_space(const char *info);
+
+/* The average time of a flush of the log since the node's start. Negative: not known. */
+double health_flush_ms(const char *info);
 
 enum { HEALTH_VALUES = 2, HEALTH_FIELD_BYTES = 512 };
 

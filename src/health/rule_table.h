@@ -25,8 +25,7 @@ RULE(all_quarantined, PROBLEM, STATE, SHARD,
      "ends", "",
      .alert = "QuorumNodeQuarantined")
 RULE(majority_empty, PROBLEM, STATE, SHARD,
-     "no leader: the voters with empty data directories ({1}) cannot vote, so reads and writes are "
-     "refused",
+     "no leader: the voters that lost data ({1}) cannot vote, so reads and writes are refused",
      "if their old data directories exist, put them back; otherwise stop the shard's nodes, run "
      "quorumctl recover on the data directory of {2}, and follow the steps that it prints; writes "
      "that only the lost disks had are lost",
@@ -131,6 +130,11 @@ RULE(clients_near_limit, WARNING, GENERAL, MEMBER,
      "{node} has {connected_clients} of {maxclients} clients (maxclients)",
      "close idle connections or raise maxclients; new clients are refused at the limit",
      .alert = "QuorumClientsNearLimit")
+RULE(address_limit_low, WARNING, GENERAL, MEMBER,
+     "{node} has a low address space limit: it stops if a script needs more memory than the limit "
+     "allows",
+     "raise 'ulimit -v', or LimitAS in systemd, to 2 GB or more",
+     .alert = "QuorumNeedsAttention")
 RULE(options_differ, WARNING, STATE, MEMBER, "{node}: {1}", "",
      .alert = "QuorumNeedsAttention", .repeats = 4)
 RULE(certificate_early, PROBLEM, GENERAL, MEMBER,
@@ -149,6 +153,19 @@ RULE(certificate_expiring, WARNING, GENERAL, MEMBER,
 RULE(certificate_expired, PROBLEM, GENERAL, MEMBER,
      "the certificate of {node} expired {1} days ago", RENEW,
      .alert = "QuorumCertificateExpiryImminent")
+
+/* ---- Advice on a node's machine ---- */
+RULE(disk_slow, WARNING, ADVICE, MEMBER, "the disk of {node} takes {1} ms to flush the log",
+     "find out what else writes to that disk (iostat -x, iotop), or give the node a dedicated disk",
+     .no_alert = "QuorumFsyncSlow reports a disk that is slow enough to harm the service")
+RULE(disk_small, WARNING, ADVICE, MEMBER,
+     "the disk of {node} has {1}, less than five times maxdata plus 400 MB",
+     "enlarge the file system{2}",
+     .no_alert = "QuorumDiskNearlyFull fires when the data has grown")
+RULE(memory_small, HINT, ADVICE, MEMBER,
+     "{node} has a memory limit of {1}: a script, which may use 256 MB, can exhaust it",
+     "give it 512 MB or more if clients run scripts",
+     .no_alert = "it is harmless without large scripts")
 
 /* ---- What a node knows about other nodes and shards ---- */
 RULE(shard_unreachable, PROBLEM, SECOND_HAND, SHARD, "{1} keys may be unavailable",

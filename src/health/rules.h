@@ -25,6 +25,8 @@ enum health_group {
     HEALTH_SURVEYED = HEALTH_MEMBERS | HEALTH_STATE | HEALTH_LAG | HEALTH_GENERAL,
     /* Only a node applies these rules. quorumctl gets more detail by asking the other nodes. */
     HEALTH_SECOND_HAND = 16,
+    /* Only doctor applies these rules, because a cluster on modest machines can be healthy. */
+    HEALTH_ADVICE = 32,
 };
 
 /* rule_table.h explains the fields. */

@@ -122,6 +122,7 @@ struct peer_node_info {
     uint64_t data_bytes;     /* roughly the size of a merged snapshot; 0: not reported */
     uint64_t next_index;     /* after its last entry, so 1 without data; 0: not reported */
     uint32_t archivers;      /* of a leader: its running archivers, plus 1; 0: not known */
+    bool lacks_vote;         /* because of its role, or because it has lost data */
 };
 
 /* A snapshot is told from any other by all four together. */

@@ -391,3 +391,28 @@ tests:
               description: >-
                 Check the job that runs quorumctl backup. If it runs less often than daily, raise
                 the limit of this rule.
+
+  - name: a standby lags if it lacks entries from a minute ago, however few
+    interval: 15s
+    input_series:
+      - {series: 'quorum_raft_peer_is_learner{peer="cut"}', values: '1x12'}
+      - {series: 'quorum_raft_peer_match_index{peer="cut"}', values: '7x12'}
+      - {series: 'quorum_raft_peer_lag_entries{peer="cut"}', values: '2x12'}
+      - {series: 'quorum_raft_peer_is_learner{peer="busy"}', values: '1x12'}
+      - {series: 'quorum_raft_peer_match_index{peer="busy"}', values: '0+9000x12'}
+      - {series: 'quorum_raft_peer_lag_entries{peer="busy"}', values: '500x12'}
+      - {series: 'quorum_raft_peer_is_learner{peer="idle"}', values: '1x12'}
+      - {series: 'quorum_raft_peer_match_index{peer="idle"}', values: '7x12'}
+      - {series: 'quorum_raft_peer_lag_entries{peer="idle"}', values: '0x12'}
+      - {series: 'quorum_raft_peer_is_learner{peer="voter"}', values: '0x12'}
+      - {series: 'quorum_raft_peer_match_index{peer="voter"}', values: '7x12'}
+      - {series: 'quorum_raft_peer_lag_entries{peer="voter"}', values: '2x12'}
+    alert_rule_test:
+      - {eval_time: 75s, alertname: QuorumStandbyLags}
+      - eval_time: 90s
+        alertname: QuorumStandbyLags
+        exp_alerts:
+          - exp_labels: {severity: warning, peer: cut}
+            exp_annotations:
+              summary: 'A failover to cut would lose up to 2 log entries.'
+              description: Check that the learner runs, and check its network link, disk and CPU.

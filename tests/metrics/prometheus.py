@@ -25,7 +25,7 @@ scrape_configs:
 
 def without_waiting(rules: str) -> str:
     """Alerts that fire as soon as their expression is true; it stays what it is."""
-    return re.sub(r"(?m)^( +for): .*$", r"\1: 0s", rules)
+    return re.sub(r"(?m)^( +for| +interval): .*$", r"\1: 0s", rules)
 
 
 class Prometheus:

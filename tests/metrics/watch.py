@@ -50,7 +50,7 @@ ONLY_SIMULATED = {
     "QuorumSlotsFrozen", "QuorumLockOld", "QuorumNodeQuarantined", "QuorumSafeMemoryLimitNear",
     "QuorumSafeMemoryLimitReached", "QuorumCertificateExpiring", "QuorumCertificateExpiryImminent",
     "QuorumNoTargets", "QuorumVotersNotScraped", "QuorumShardNotScraped", "QuorumArchiveLags",
-    "QuorumBackupOld", "QuorumNodeBehind",
+    "QuorumBackupOld", "QuorumNodeBehind", "QuorumStandbyLags",
 }
 
 

@@ -1,11 +1,13 @@
 """test_health.py -- causes the condition of each health rule, and follows the printed remedy."""
 
 import json
+import math
 import re
 import resource
 import shutil
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import pytest
@@ -54,7 +56,9 @@ class Health:
     def shows(self, node: Node, rule: str, pattern: str, only_quorumctl: bool = False) -> re.Match:
         """Waits until INFO, the metrics, status and doctor report the rule with a matching text."""
         sources = [] if only_quorumctl else [lambda: served(node)]
-        if "SECOND_HAND" not in RULES[rule]:
+        if "ADVICE" in RULES[rule]:
+            sources = [lambda: printed(node, "doctor")]
+        elif "SECOND_HAND" not in RULES[rule]:
             sources += [lambda: printed(node, "status"), lambda: printed(node, "doctor")]
         for source in sources:
             found = wait_until(f"{rule} says '{pattern}'", lambda source=source: re.search(pattern, source().get(rule, "")),
@@ -67,7 +71,8 @@ class Health:
         return found
 
     def clears(self, node: Node, *rules: str) -> None:
-        eventually(f"{rules} end", lambda: not served(node).keys() & rules and not printed(node, "status").keys() & rules)
+        command = "doctor" if "ADVICE" in RULES[rules[0]] else "status"
+        eventually(f"{rules} end", lambda: not served(node).keys() & rules and not printed(node, command).keys() & rules)
         self.cured |= self.seen & set(rules)
 
 
@@ -98,6 +103,17 @@ def test_each_rule_has_a_test_and_an_alert():
         assert kind == "no_alert" or (name in alerts and rule in selected.get(name, [rule])), rule
         assert set(re.findall(r"Quorum[A-Z]\w+", name)) <= set(alerts), rule
         assert set(re.findall(r"{(\w+)}", row)) <= fields | {"1", "2", "node"}, rule
+
+
+@pytest.mark.one_topology(0, "it starts no node")
+@pytest.mark.parametrize(("alert", "noticed_after"), [("QuorumDeploymentIncomplete", 20), ("QuorumExpectedMemberDown", 5)])
+def test_the_delays_of_an_alert_add_up_to_less_than_a_minute(build, tmp_path, alert, noticed_after):
+    assert quorumctl(build, "init", "--to", tmp_path, "a").returncode == 0
+    settings = (tmp_path / "prometheus/prometheus.yml").read_text()
+    before, after = (tmp_path / "prometheus/alerts.yml").read_text().split(f"alert: {alert}")
+    scrape, *_, evaluation = map(int, re.findall(r"interval: (\d+)s", settings + before.split("- name:")[-1]))
+    pending = int(re.search("for: (.*)", after)[1].removesuffix("s"))
+    assert noticed_after + scrape + evaluation * (1 + math.ceil(pending / evaluation)) < 60
 
 
 # ---- Members ----
@@ -139,20 +155,23 @@ def recover(survivor: Node) -> None:
 
 
 @causes("majority_empty")
-def test_two_machines_are_replaced(new_cluster, shards, health):
-    cluster = new_cluster([1, 1, 3][-shards:], ["--bootstrap-needs-all=yes"])
-    *lost, survivor = cluster.shards[-1]
+@pytest.mark.parametrize("survivor_leads", [False, True])
+def test_two_machines_are_replaced(new_cluster, shards, health, survivor_leads):
+    """A surviving leader has the time to refill the others before it steps down."""
+    cluster = new_cluster([1, 1, 3][-shards:], ["--bootstrap-needs-all=yes", "--election-timeout-min=1500", "--election-timeout-max=2000"])
+    nodes = cluster.shards[-1]
+    survivor = next(node for node in nodes if (node.info()["raft_role"] == "leader") == survivor_leads)
+    lost = [node for node in nodes if node is not survivor]
     key = cluster.key_in(shards - 1)
     eventually("it has the key", lambda: survivor.ask("SET", key, 1) and survivor.ask("GET", key))
     for node in lost:
         node.kill()
         shutil.rmtree(node.data)
-    wait_until("no leader can refill them", lambda: survivor.info()["raft_role"] != "leader")
     for node in lost:
         node.start()
-    for node in (survivor, lost[0]):
-        health.shows(node, "majority_empty", r"\(node-1, node-2\).*quorumctl recover on the data directory of node-3,")
-    assert "directory of node-3" in cluster.control("status", "-p", survivor.port).stdout
+    for node in nodes:
+        health.shows(node, "majority_empty", rf"\({lost[0].name}, {lost[1].name}\).*recover on the data directory of {survivor.name},")
+    assert f"directory of {survivor.name}" in cluster.control("status", "-p", survivor.port).stdout
     recover(survivor)
     health.clears(survivor, "majority_empty")
     assert survivor.ask("GET", key) == b"1"
@@ -252,6 +271,18 @@ def test_an_archiver_that_never_started(new_cluster, health):
     health.clears(cluster.nodes[-1], "archiver_missing")
 
 
+def test_doctor_waits_for_the_archiver_of_a_new_cluster(new_cluster):
+    cluster = new_cluster(1, ["--expected-archivers=1"])
+    first = cluster.nodes[0]
+    with ThreadPoolExecutor() as pool:
+        doctor = pool.submit(lambda: (printed(first, "doctor"), first.info()["archivers"]))
+        wait([doctor], timeout=1)
+        start_archiver(cluster)
+        findings, count = doctor.result()
+    assert "one_voter" in findings
+    assert "archiver_missing" not in findings or count != "-1", "the leader had not counted the archivers yet"
+
+
 @pytest.mark.long
 @causes("standby_archiver_missing", "archiver_missing", "archive_lags")
 def test_archivers_that_stop(new_cluster, health):
@@ -272,6 +303,31 @@ def test_archivers_that_stop(new_cluster, health):
 
 
 # ---- Resources ----
+
+@one_shard
+@pytest.mark.long
+@causes("address_limit_low", "memory_small", "disk_small", "disk_slow")
+def test_a_modest_machine(build, tmp_path, health):
+    cluster = Cluster(build, options=["--disk-reserve=0", "--maxmemory=32mb", "--maxdata=1gb"])
+    [node] = cluster.nodes
+    Disk(node, 800)
+    node.environment = {"LD_PRELOAD": str(build / "disk_faults_preload.so"), "DISK_FAULTS": f"{tmp_path}/delay-"}
+    with cluster:
+        for rule, kind, low, remedy, enough in (("address_limit_low", resource.RLIMIT_AS, 1800, "2 GB", 2048),
+                                                ("memory_small", resource.RLIMIT_DATA, 400, "512 MB", 512)):
+            resource.prlimit(node.pid, kind, (low * MB, resource.RLIM_INFINITY))
+            health.shows(node, rule, remedy)
+            resource.prlimit(node.pid, kind, (enough * MB, resource.RLIM_INFINITY))
+            health.clears(node, rule)
+        node.ask("CONFIG", "SET", "maxdata", health.shows(node, "disk_small", r"maxdata to (\d+)", only_quorumctl=True)[1] + "mb")
+        (delay := tmp_path / f"delay-{node.pid}").write_text("600")
+        node.ask("SET", "key", 1)
+        health.shows(node, "disk_slow", "dedicated disk", only_quorumctl=True)
+        delay.unlink()
+        for _ in range(200):
+            node.ask("SET", "key", 1)
+        health.clears(node, "disk_small", "disk_slow")
+
 
 @one_shard
 @causes("memory_nearly_full", "data_nearly_full", "pinned_nearly_full", "clients_near_limit")

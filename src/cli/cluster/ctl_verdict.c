@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "health/info_text.h"
+
 static bool is_responding_voter(const struct ctl_survey *survey, const char *id)
 {
     for (int i = 0; i < survey->nodes_count; i++) {
@@ -110,6 +112,7 @@ static const struct health_view *view_survey(const struct ctl_survey *survey, st
             .responds = node->is_reachable,
             .is_behind = node->is_behind,
             .is_disk_low = node->is_disk_low,
+            .lacks_vote = node->info != NULL && info_text_is(node->info, "raft_is_voting", "no"),
             .next_index = node->last_index == CTL_UNKNOWN ? 0 : node->last_index + 1};
         if (!node->is_reachable) {
             member->remedy = explain_silence(node, &out->silences[i]);
@@ -142,18 +145,22 @@ static void collect_finding(const struct health_rule *rule, const char *text, co
     out->items[out->count - 1].rule = rule;
 }
 
-void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out)
+void ctl_verdict_apply(const struct ctl_survey *survey, unsigned groups, struct ctl_findings *out)
 {
     struct surveyed surveyed;
+    health_apply(view_survey(survey, &surveyed), groups, collect_finding, out);
+}
+
+void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out)
+{
     judge_election_timeouts(survey, out);
-    health_apply(view_survey(survey, &surveyed), HEALTH_SURVEYED, collect_finding, out);
+    ctl_verdict_apply(survey, HEALTH_SURVEYED, out);
 }
 
 void ctl_verdict_write(const struct ctl_survey *survey, unsigned groups, struct buf *out)
 {
-    struct surveyed surveyed;
     struct ctl_findings findings = {0};
-    health_apply(view_survey(survey, &surveyed), groups, collect_finding, &findings);
+    ctl_verdict_apply(survey, groups, &findings);
     ctl_findings_write(&findings, out);
     ctl_findings_clear(&findings);
 }

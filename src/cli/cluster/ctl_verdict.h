@@ -9,6 +9,9 @@
  * for each thing that is wrong with a node. */
 void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out);
 
+/* Adds the findings of some groups of rules (bits of enum health_group). */
+void ctl_verdict_apply(const struct ctl_survey *survey, unsigned groups, struct ctl_findings *out);
+
 /* Whether the shard has a leader, a majority, and a voter that applies entries. */
 bool ctl_verdict_can_serve(const struct ctl_survey *survey);
 

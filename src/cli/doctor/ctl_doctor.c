@@ -1,11 +1,13 @@
 /* ctl_doctor.c -- quorumctl doctor: looks a cluster and this machine over. */
 #include <jansson.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "cli/cluster/ctl_shard_verdict.h"
 #include "cli/cluster/ctl_spanning.h"
 #include "cli/cluster/ctl_verdict.h"
+#include "cli/ctl_clock.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
 #include "cli/doctor/doctor_access.h"
@@ -96,12 +98,37 @@ static bool expects_archive(const struct ctl_survey *survey)
     return info != NULL && ctl_info_number(info, "expected_archivers", 0) > 0;
 }
 
+/* An archiver cannot report before the cluster has formed, so a new leader does not count them yet.
+ */
+static bool awaits_first_archiver(const struct ctl_survey *survey)
+{
+    return expects_archive(survey) &&
+           ctl_info_number(survey->nodes[survey->leader].info, "archives", 0) == 0 &&
+           ctl_info_number(survey->nodes[survey->leader].info, "archivers", CTL_UNKNOWN) ==
+               CTL_UNKNOWN;
+}
+
+static bool take_settled_survey(const struct ctl_target *target, struct ctl_survey *survey,
+                                char error[1][CTL_ERROR_BYTES])
+{
+    enum { SETTLE_MS = 15 * 1000, SETTLE_PAUSE_US = 250 * 1000 };
+    const double until_ms = ctl_clock_ms(CLOCK_MONOTONIC) + SETTLE_MS;
+    while (ctl_survey_take_quietly(target, 1, survey, error) >= 0) {
+        if (!awaits_first_archiver(survey) || ctl_clock_ms(CLOCK_MONOTONIC) >= until_ms) {
+            return true;
+        }
+        ctl_survey_release(survey);
+        (void)usleep(SETTLE_PAUSE_US);
+    }
+    return false;
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     struct ctl_findings findings = {0};
     struct ctl_survey *survey = mem_alloc(sizeof(*survey));
     char error[1][CTL_ERROR_BYTES];
-    bool is_answered = ctl_survey_take_quietly(&options->target, 1, survey, error) >= 0;
+    bool is_answered = take_settled_survey(&options->target, survey, error);
     if (is_answered) {
         examine_all(&options->target, survey, &findings);
     } else {

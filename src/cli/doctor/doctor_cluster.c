@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/min_max.h"
+#include "cli/cluster/ctl_verdict.h"
 #include "cli/ctl_text.h"
 #include "cli/doctor/doctor_writes.h"
 #include "cli/doctor/doctor_zones.h"
@@ -107,51 +108,16 @@ static void judge_links(const struct ctl_survey *survey, struct ctl_findings *ou
 
 /* ---- Disks ---- */
 
-/* Since the node's start; negative: not known. */
-static double flush_ms_of(const struct ctl_node *node)
-{
-    uint64_t flushes = ctl_info_number(node->info, "raft_db_commits", 0);
-    uint64_t us = ctl_info_number(node->info, "raft_db_fsync_usec", CTL_UNKNOWN);
-    return flushes == 0 || us == CTL_UNKNOWN ? -1 : (double)us / (double)flushes / 1000;
-}
-
 static void judge_flushes(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     double slowest = -1;
     for (int i = 0; i < survey->nodes_count; i++) {
         const struct ctl_node *node = &survey->nodes[i];
-        double flush_ms = node->is_reachable ? flush_ms_of(node) : -1;
-        slowest = flush_ms > slowest ? flush_ms : slowest;
-        if (flush_ms > DOCTOR_FLUSH_SLOW_MS) {
-            ctl_findings_add(out, CTL_WARNING, "the disk of %s takes %.0f ms to flush the log",
-                             node->member.id, flush_ms);
-            ctl_findings_remedy(out, "find out what else writes to that disk (iostat -x, iotop), "
-                                     "or give the node a dedicated disk");
-        }
+        slowest = fmax(slowest, node->is_reachable ? health_flush_ms(node->info) : -1);
     }
-    if (slowest >= 0 && slowest <= DOCTOR_FLUSH_SLOW_MS) {
+    if (slowest >= 0 && slowest <= HEALTH_FLUSH_SLOW_MS) {
         ctl_findings_add(out, CTL_WELL,
                          "the nodes' disks flush the log in %.1f ms or less on average", slowest);
-    }
-}
-
-/* Old versions of rows, a merge and a copy for a backup or another node need the rest. */
-static void judge_maxdata(const struct ctl_node *node, struct ctl_findings *out)
-{
-    enum { DISK_FACTOR = 5, DISK_BASE_BYTES = 400 * 1024 * 1024 };
-    const uint64_t maxdata = ctl_info_number(node->info, "maxdata", 0);
-    const uint64_t disk = ctl_info_number(node->info, "disk_size_bytes", CTL_UNKNOWN);
-    const uint64_t room = minus_u64(disk, DISK_BASE_BYTES) / DISK_FACTOR;
-    if (room < maxdata) {
-        char size[CTL_SIZE_BYTES];
-        char fitting[CTL_SIZE_BYTES];
-        ctl_text_size(size, disk);
-        ctl_text_size(fitting, room);
-        ctl_findings_add(out, CTL_WARNING,
-                         "the disk of %s has %s, less than five times maxdata plus 400 MB",
-                         node->member.id, size);
-        ctl_findings_remedy(out, "enlarge the file system%s%s",
-                            room == 0 ? "" : ", or lower maxdata to ", room == 0 ? "" : fitting);
     }
 }
 
@@ -167,7 +133,6 @@ static void judge_room(const struct ctl_survey *survey, struct ctl_findings *out
         }
         uint64_t free = ctl_info_number(node->info, "disk_free_bytes", CTL_UNKNOWN);
         least = free < least ? free : least;
-        judge_maxdata(node, out);
         is_well = is_well && !health_lacks_space(node->info);
     }
     if (is_well && least != CTL_UNKNOWN) {
@@ -180,22 +145,12 @@ static void judge_room(const struct ctl_survey *survey, struct ctl_findings *out
 
 static void judge_memory_limits(const struct ctl_survey *survey, struct ctl_findings *out)
 {
-    /* Below this limit, the data and a script that uses all of its 256 MB do not fit together. */
-    enum { SCRIPT_LIMIT_BYTES_MIN = 512 * 1024 * 1024 };
     const struct ctl_node *reporter = NULL;
     char size[CTL_SIZE_BYTES];
     for (int i = 0; i < survey->nodes_count; i++) {
         const struct ctl_node *node = &survey->nodes[i];
         uint64_t limit = node->is_reachable ? ctl_info_number(node->info, "memory_limit", 0) : 0;
         reporter = limit != 0 ? node : reporter;
-        if (limit != 0 && limit < SCRIPT_LIMIT_BYTES_MIN) {
-            ctl_text_size(size, limit);
-            ctl_findings_add(out, CTL_HINT,
-                             "%s has a memory limit of %s: a script, which may use 256 MB, can "
-                             "exhaust it",
-                             node->member.id, size);
-            ctl_findings_remedy(out, "give it 512 MB or more if clients run scripts");
-        }
     }
     uint64_t safe = reporter == NULL ? 0 : ctl_info_number(reporter->info, "memory_safe_limit", 0);
     if (safe != 0 && ctl_info_number(reporter->info, "memory_safe_limit_reached", 0) == 0 &&
@@ -237,6 +192,7 @@ void doctor_judge_cluster(const struct ctl_survey *survey, struct ctl_findings *
     judge_versions(survey, out);
     judge_links(survey, out);
     doctor_judge_zones(survey, out);
+    ctl_verdict_apply(survey, HEALTH_ADVICE, out);
     judge_flushes(survey, out);
     doctor_judge_writes(survey, out);
     judge_room(survey, out);

@@ -5,11 +5,6 @@
 #include "cli/cluster/ctl_findings.h"
 #include "cli/cluster/ctl_survey.h"
 
-enum {
-    /* Above it a flush of a disk is slow: every write waits for one. */
-    DOCTOR_FLUSH_SLOW_MS = 20,
-};
-
 /* Versions and level, links between the nodes, their disks and their certificates; for each of
  * these a line if all is well, else one for each node where it is not. */
 void doctor_judge_cluster(const struct ctl_survey *survey, struct ctl_findings *out);

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "cli/ctl_clock.h"
-#include "cli/doctor/doctor_cluster.h"
+#include "health/conditions.h"
 
 typedef unsigned long long u64;
 
@@ -189,7 +189,7 @@ bool doctor_measure_disk(const char *directory, struct ctl_findings *out)
     if (is_written) {
         qsort(took_ms, FLUSHES, sizeof(took_ms[0]), compare);
         double middle = took_ms[FLUSHES / 2];
-        bool is_slow = middle > DOCTOR_FLUSH_SLOW_MS;
+        bool is_slow = middle > HEALTH_FLUSH_SLOW_MS;
         ctl_findings_add(out, is_slow ? CTL_WARNING : CTL_WELL,
                          "the disk of %s flushes a small write in %.1f ms, %.1f ms at worst",
                          directory, middle, took_ms[FLUSHES - 1]);

@@ -17,7 +17,7 @@ static void read_architecture(const struct ctl_node *node, char out[OS_BYTES])
     (void)snprintf(out, OS_BYTES, "%s", blank == NULL ? "" : blank + 1);
 }
 
-static void judge_architectures(const struct ctl_survey *survey, struct ctl_findings *out)
+void doctor_judge_scripts(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     char first[OS_BYTES] = "";
     const char *first_id = "";
@@ -37,24 +37,4 @@ static void judge_architectures(const struct ctl_survey *survey, struct ctl_find
             return;
         }
     }
-}
-
-static void judge_address_limits(const struct ctl_survey *survey, struct ctl_findings *out)
-{
-    for (int i = 0; i < survey->nodes_count; i++) {
-        const struct ctl_node *node = &survey->nodes[i];
-        if (node->is_reachable && ctl_info_number(node->info, "address_limit_is_low", 0) != 0) {
-            ctl_findings_add(out, CTL_WARNING,
-                             "%s has a low address space limit: it stops if a script needs more "
-                             "memory than the limit allows",
-                             node->member.id);
-            ctl_findings_remedy(out, "raise 'ulimit -v', or LimitAS in systemd, to 2 GB or more");
-        }
-    }
-}
-
-void doctor_judge_scripts(const struct ctl_survey *survey, struct ctl_findings *out)
-{
-    judge_architectures(survey, out);
-    judge_address_limits(survey, out);
 }

@@ -5,7 +5,7 @@
 #include "cli/cluster/ctl_findings.h"
 #include "cli/cluster/ctl_survey.h"
 
-/* Warns of mixed processor architectures and of low limits on addresses. Adds nothing otherwise. */
+/* Warns of mixed processor architectures. Adds nothing otherwise. */
 void doctor_judge_scripts(const struct ctl_survey *survey, struct ctl_findings *out);
 
 #endif

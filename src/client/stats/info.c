@@ -483,6 +483,7 @@ const char *info_write_health_facts(struct executor *executor, const struct host
     replica_get_figures(info.replica, &info.figures);
     buf_append_format(out, "connected_clients:%u\r\nmaxclients:%u\r\n", executor->clients_count,
                       facts->clients_max);
+    buf_append_format(out, "address_limit_is_low:%d\r\n", facts->is_address_limit_low);
     certificates(&info, wall_time_us(&info));
     expectations(&info);
     memory(&info);

@@ -10,25 +10,31 @@
 #include "replica/service.h"
 #include "replica/shard/shards.h"
 
+/* Only a leader has rows. */
+struct peers_progress {
+    struct raft_progress rows[LIMIT_MEMBERS];
+    uint32_t count;
+};
+
 /* A frozen peer stays connected. The leader notices it at once, and others by its silence. */
-static bool peer_responds(struct replica *replica, uint64_t id)
+static bool peer_responds(struct replica *replica, const struct peers_progress *progress,
+                          uint64_t id)
 {
-    struct raft_progress progress[LIMIT_MEMBERS];
-    const uint32_t count = replica_get_progress(replica, progress, LIMIT_MEMBERS);
-    for (uint32_t i = 0; i < count; i++) {
-        if (progress[i].id == id && !progress[i].recently_active) {
+    for (uint32_t i = 0; i < progress->count; i++) {
+        if (progress->rows[i].id == id && !progress->rows[i].recently_active) {
             return false;
         }
     }
     struct host_peer link;
     replica_host(replica)->get_peer(replica_host(replica)->context, id, &link);
-    return link.is_connected && (count > 0 || id == replica_raft_status(replica)->leader ||
-                                 replica_silent_ms(replica, id) <= REPLICA_SILENT_MS_MAX);
+    return link.is_connected &&
+           (progress->count > 0 || id == replica_raft_status(replica)->leader ||
+            replica_silent_ms(replica, id) <= REPLICA_SILENT_MS_MAX);
 }
 
 /* member is NULL for this node if it is not a member. */
-static void add_to_view(struct replica *replica, const struct raft_member *member,
-                        struct health_view *view)
+static void add_to_view(struct replica *replica, const struct peers_progress *progress,
+                        const struct raft_member *member, struct health_view *view)
 {
     const struct raft_status *status = replica_raft_status(replica);
     const uint64_t id = member == NULL ? status->id : member->id;
@@ -39,9 +45,10 @@ static void add_to_view(struct replica *replica, const struct raft_member *membe
         .role = member == NULL ? "none" : raft_member_role_text(member->role),
         .info = is_self ? view->info : "",
         .version = member_version_text(replica, id),
-        .responds = is_self || peer_responds(replica, id),
+        .responds = is_self || peer_responds(replica, progress, id),
         .is_behind = lag_is_member_behind(replica, id),
         .is_disk_low = report != NULL && report->is_disk_low,
+        .lacks_vote = is_self ? !status->is_voter : report != NULL && report->lacks_vote,
         .next_index = is_self          ? status->last_index + 1
                       : report == NULL ? 0
                                        : report->next_index};
@@ -58,13 +65,15 @@ static void visit_findings(struct replica *replica, const char *facts, health_vi
 {
     const struct raft_status *status = replica_raft_status(replica);
     struct health_view view = {.info = facts};
+    struct peers_progress progress;
+    progress.count = replica_get_progress(replica, progress.rows, LIMIT_MEMBERS);
     const struct raft_member *members[LIMIT_MEMBERS];
     const uint32_t count = replica_members_by_name(replica, members);
     for (uint32_t i = 0; i < count; i++) {
-        add_to_view(replica, members[i], &view);
+        add_to_view(replica, &progress, members[i], &view);
     }
     if (raft_configuration_find(replica_configuration(replica), status->id) == NULL) {
-        add_to_view(replica, NULL, &view);
+        add_to_view(replica, &progress, NULL, &view);
     }
     /* A node keeps naming a lost leader until its election timeout. */
     view.has_majority = status->leader != RAFT_ID_NONE &&
@@ -123,7 +132,7 @@ void node_health_write_metrics(struct replica *replica, const char *facts, struc
     metric_text_begin(text, METRIC_GAUGE, "quorum_health_findings",
                       "Warnings and problems that INFO health reports, by rule.");
     for (int i = 0; i < health_rules_count; i++) {
-        if (health_rules[i].severity >= HEALTH_WARNING) {
+        if (health_rules[i].severity >= HEALTH_WARNING && health_rules[i].group != HEALTH_ADVICE) {
             metric_text_label(text, "rule", health_rules[i].name);
             metric_text_value(text, counts[i], METRIC_WHOLE);
         }

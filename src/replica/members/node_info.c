@@ -21,6 +21,7 @@ void announce_to(struct replica *replica, uint64_t peer)
             : min_u64(replica->applied_index, replica->status.persisted_index);
     message.node_info.data_bytes = keyspace_data_bytes(replica->keyspace);
     message.node_info.next_index = replica->status.last_index + 1;
+    message.node_info.lacks_vote = !replica->status.is_voter;
     round_trips_stamp(replica, peer, &message.node_info.echo);
     outbox_add_message(&replica->outbox, &message);
 }

@@ -24,7 +24,7 @@ UNIT_TEST(wire_field_limits, a_node_info_may_end_wherever_an_earlier_version_end
                                    LIMIT_ADDRESS_BYTES + 8,
                                    40 + PLACEMENT_ZONE_BYTES,
                                    ACCESS_HASH_BYTES + 8,
-                                   72};
+                                   80};
     struct buf body = {0};
     peer_body_put_node_info(&body, &(struct peer_node_info){.told_more = true, .tls_port = 7});
     size_t size = PEER_BODY_NODE_INFO_BYTES;

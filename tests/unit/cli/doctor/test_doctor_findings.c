@@ -306,7 +306,7 @@ static void check_measurement(void)
     CU_ASSERT_PTR_NOT_NULL_FATAL(worst);
     double median_ms = strtod(median + strlen(" in "), NULL);
     CU_ASSERT(median_ms <= strtod(worst + 1, NULL));
-    CU_ASSERT(median_ms >= DOCTOR_FLUSH_SLOW_MS || findings.items[0].grade == CTL_WELL);
+    CU_ASSERT(median_ms >= HEALTH_FLUSH_SLOW_MS || findings.items[0].grade == CTL_WELL);
     ctl_findings_clear(&findings);
 }
 

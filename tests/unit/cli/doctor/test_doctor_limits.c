@@ -66,6 +66,7 @@ UNIT_TEST(doctor_limits, a_finding_begins_exactly_at_its_threshold)
         {SAFE "memory_safe_limit_used:901\nmaxmemory:1000", SAFE "memory_safe_limit_used:901",
          "...uses 90 %..."},
         {SAFE "maxmemory:1000", SAFE "maxmemory:1001", "...maxmemory is more than..."},
+        {"address_limit_is_low:0", "address_limit_is_low:1", "...address space limit..."},
         {FULL "900", FULL "901", "...90 % of maxmemory..."},
         {"maxmemory_policy:allkeys-lru\n" FULL "901", FULL "901", "...% of maxmemory..."},
         {"maxclients:100\nconnected_clients:90", "maxclients:100\nconnected_clients:91",

@@ -27,9 +27,3 @@ UNIT_TEST(doctor_scripts, warns_of_mixed_architectures)
     CU_ASSERT_EQUAL(count_findings("os:Linux 6.12.9 x86_64\r\n", ""), 0);
     CU_ASSERT_EQUAL(count_findings("os:Linux 6.12.9 aarch64\r\n", "on aarch64"), 1);
 }
-
-UNIT_TEST(doctor_scripts, warns_of_a_low_limit_on_addresses)
-{
-    CU_ASSERT_EQUAL(count_findings(AMD64 "address_limit_is_low:0\r\n", ""), 0);
-    CU_ASSERT_EQUAL(count_findings(AMD64 "address_limit_is_low:1\r\n", "address space limit"), 1);
-}
