@@ -54,7 +54,7 @@ uint32_t sim_archive_print(const struct sim_archive_totals *totals, uint64_t run
         [SIM_ARCHIVE_STEPS] = {"changes of archives checked", {1000, 3000, 450}},
         [SIM_ARCHIVE_CHOICES] = {"times and indexes chosen in archives", {1000, 3000, 400}},
         [SIM_ARCHIVE_RESTARTS] = {"archivers restarted", {20, 80, 15}},
-        [SIM_ARCHIVE_REPAIRS] = {"archivers restarted for a repair", {5, 15, 5}},
+        [SIM_ARCHIVE_REPAIRS] = {"archivers restarted for a repair", {5, 15, 10}},
         [SIM_ARCHIVE_TAKEOVERS] = {"archivers suspended while a standby took over", {5, 20, 5}},
         [SIM_ARCHIVE_PINNED] = {"sets completed at a pinned point", {5, 20, 5}},
         [SIM_ARCHIVE_MERGED] = {"objects removed by merges", {50, 200, 20}},

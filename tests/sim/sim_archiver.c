@@ -457,13 +457,17 @@ static bool is_first_drained(const struct archiving *self)
 
 static bool is_cut_off_next(struct archiving *self, const struct feed *feed)
 {
+    /* Cutting off a shard with slots only delays the points. */
+    if (self->audit->run->keeps_all && feed != self->feeds) {
+        return (self->session.tracks.roster.optional >> feed->group.number & 1) != 0 &&
+               draw_below(self, 4) != 0;
+    }
     if (is_first_drained(self) &&
         (feed != self->feeds || self->session.published.parts[0].mark.basis != feed->basis)) {
         return false;
     }
-    const uint64_t one_in = is_first_drained(self)
-                                ? (feed->is_cut_off ? 5 : 1)
-                                : (feed->is_cut_off || self->audit->run->keeps_all ? 3 : 6);
+    const uint64_t one_in =
+        is_first_drained(self) ? (feed->is_cut_off ? 5 : 1) : (feed->is_cut_off ? 3 : 6);
     return feed->is_cut_off != (draw_below(self, one_in) == 0);
 }
 
