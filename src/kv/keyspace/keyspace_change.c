@@ -38,7 +38,7 @@ struct container *keyspace_change_begin(struct keyspace_change *change, struct k
         struct container *container = keyspace_create_container(keyspace, type);
         item = item_create_container(key, container, false);
         keyspace_attach(keyspace, &spot, item, KEYSPACE_NEVER);
-        keyspace_stamp(keyspace, item);
+        keyspace_stamp(keyspace, spot.number, item);
     } else {
         keyspace_preserve(keyspace, &spot);
         item = *spot.link;
@@ -71,7 +71,7 @@ bool keyspace_change_end(struct keyspace_change *change)
     const struct full_container *full = container_as_full(container);
     bool is_removed = full->count == 0 || change->is_emptied;
     const bool was_saved =
-        full->changes > 0 && change->item->modified_index < keyspace->snapshot.fresh_index;
+        full->changes > 0 && !keyspace_is_fresh(keyspace, change->database, change->item);
     keyspace_resize_data(keyspace, &keyspace->databases[change->database],
                          change->data_bytes_before, container_data_bytes(container));
     keyspace->steps += full->changes * container_change_steps(container->type);
@@ -96,7 +96,7 @@ bool keyspace_change_end(struct keyspace_change *change)
             container_types[container->type].set_unwatched_index(container,
                                                                  keyspace->window.applied_index);
         } else {
-            keyspace_stamp(keyspace, change->item);
+            keyspace_stamp(keyspace, change->database, change->item);
             large_containers_unwatch(container_as_full(container));
         }
     } else if (buf_size(&keyspace->window.images) > change->images_before) {

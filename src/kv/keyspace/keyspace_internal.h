@@ -323,7 +323,7 @@ void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct 
                      int64_t expiry_ms);
 
 /* Marks an item as changed by the entry being applied. */
-void keyspace_stamp(struct keyspace *keyspace, struct item *item);
+void keyspace_stamp(struct keyspace *keyspace, uint32_t database, struct item *item);
 
 /* Puts an item at the spot, in the place of what it holds, and stamps it; what it holds was
  * preserved. */
@@ -370,6 +370,9 @@ void keyspace_note_removed(struct keyspace *keyspace, const struct spot *spot,
 /* An item with the spot's key comes in: sets its is_stored, and forgets that the key was removed.
  */
 void keyspace_note_added(struct keyspace *keyspace, const struct spot *spot, struct item *item);
+
+/* Whether the item has changed since the last snapshot began, even if that was undone. */
+bool keyspace_is_fresh(struct keyspace *keyspace, uint32_t database, const struct item *item);
 
 /* An undo has put the item, with its former modification index, into the empty spot. */
 void keyspace_note_rewritten(struct keyspace *keyspace, const struct spot *spot,

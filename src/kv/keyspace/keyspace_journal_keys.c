@@ -405,9 +405,13 @@ static void restore(struct keyspace *keyspace, struct saved_key *saved, const st
     } else if (!is_stub) {
         undo_in_container(keyspace, saved, item, spot->database->slot);
     }
+    const bool was_counted = keyspace_is_fresh(keyspace, spot->number, item);
     item->modified_index = saved->modified_index & ITEM_INDEX_MASK;
     item->access = saved->access & ACCESS_MASK;
     keyspace_attach(keyspace, spot, item, saved->expiry_ms);
+    if (!was_counted && !is_stub) {
+        cold_note_unsaved(keyspace, item, item_value_memory(item));
+    }
     if (!is_stub) {
         keyspace_note_rewritten(keyspace, spot, item);
     }

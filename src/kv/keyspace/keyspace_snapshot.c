@@ -219,6 +219,12 @@ void keyspace_note_added(struct keyspace *keyspace, const struct spot *spot, str
     }
 }
 
+bool keyspace_is_fresh(struct keyspace *keyspace, uint32_t database, const struct item *item)
+{
+    return with_note(&keyspace->databases[database].rewritten.dict, item, item->modified_index) >=
+           keyspace->snapshot.fresh_index;
+}
+
 void keyspace_note_rewritten(struct keyspace *keyspace, const struct spot *spot,
                              const struct item *item)
 {
@@ -226,7 +232,6 @@ void keyspace_note_rewritten(struct keyspace *keyspace, const struct spot *spot,
         return; /* the next snapshot is the first that wants it anyway */
     }
     ASSERT(keyspace->window.applied_index >= keyspace->snapshot.fresh_index);
-    cold_note_unsaved(keyspace, item, item_value_memory(item));
     struct removed_keys *notes = &spot->database->rewritten;
     struct item **link = dict_find(&notes->dict, spot->key, spot->hash);
     struct item *note = link != NULL ? *link : add_removed(keyspace, notes, spot->key, spot->hash);

@@ -4,10 +4,10 @@
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
 
-void keyspace_stamp(struct keyspace *keyspace, struct item *item)
+void keyspace_stamp(struct keyspace *keyspace, uint32_t database, struct item *item)
 {
     if (item->is_boxed &&
-        (item->modified_index == 0 || item->modified_index < keyspace->snapshot.fresh_index)) {
+        (item->modified_index == 0 || !keyspace_is_fresh(keyspace, database, item))) {
         cold_note_unsaved(keyspace, item, item_value_memory(item));
     }
     item->modified_index = keyspace->window.applied_index & ITEM_INDEX_MASK;
@@ -85,7 +85,7 @@ void keyspace_put(struct keyspace *keyspace, const struct spot *spot, struct ite
             expiry_heap_change(&spot->database->expiries, item, expiry_ms);
         }
     }
-    keyspace_stamp(keyspace, item);
+    keyspace_stamp(keyspace, spot->number, item);
 }
 
 static void store(struct keyspace *keyspace, struct spot *spot, const struct value *value,
@@ -95,7 +95,7 @@ static void store(struct keyspace *keyspace, struct spot *spot, const struct val
     if (spot->link == NULL) {
         struct item *item = item_create(spot->key, value, is_volatile);
         keyspace_attach(keyspace, spot, item, expiry_ms);
-        keyspace_stamp(keyspace, item);
+        keyspace_stamp(keyspace, spot->number, item);
         return;
     }
     struct item *item = *spot->link;
@@ -111,7 +111,7 @@ static void store(struct keyspace *keyspace, struct spot *spot, const struct val
     if (is_volatile && item_volatile(item)->expiry_ms != expiry_ms) {
         expiry_heap_change(&spot->database->expiries, item, expiry_ms);
     }
-    keyspace_stamp(keyspace, item);
+    keyspace_stamp(keyspace, spot->number, item);
 }
 
 void keyspace_set(struct keyspace *keyspace, uint32_t database, struct slice key,
@@ -201,7 +201,7 @@ uint64_t keyspace_append(struct keyspace *keyspace, uint32_t database, struct sl
     if (bytes.size > 0) {
         memcpy(extended + old_size, bytes.bytes, bytes.size);
     }
-    keyspace_stamp(keyspace, *spot.link);
+    keyspace_stamp(keyspace, database, *spot.link);
     return size;
 }
 
@@ -235,7 +235,7 @@ uint64_t keyspace_set_range(struct keyspace *keyspace, uint32_t database, struct
         size = offset + bytes.size;
     }
     memcpy(extend(keyspace, &spot, size) + offset, bytes.bytes, bytes.size);
-    keyspace_stamp(keyspace, *spot.link);
+    keyspace_stamp(keyspace, database, *spot.link);
     return size;
 }
 
@@ -271,7 +271,7 @@ void keyspace_set_expiry(struct keyspace *keyspace, uint32_t database, struct sl
     } else if (is_volatile) {
         expiry_heap_change(&spot.database->expiries, item, expiry_ms);
     }
-    keyspace_stamp(keyspace, item);
+    keyspace_stamp(keyspace, database, item);
 }
 
 void keyspace_move(struct keyspace *keyspace, uint32_t from_database, struct slice from,

@@ -142,15 +142,23 @@ void log_debt_turn(struct replica *replica)
     uint64_t bytes = debt_bytes(replica);
     const uint64_t with_disk = min_u64(budget, disk_budget_bytes(replica));
     debt->wants_snapshot |= bytes > with_disk / 2;
+    if (!replica->self_info.is_disk_low) {
+        debt->earlier_bytes = bytes;
+        debt->earlier_index = replica->save->index;
+    }
+    const bool has_earlier =
+        replica->self_info.is_disk_low && debt->earlier_index == replica->save->index;
+    uint64_t limit = budget;
     /* A follower with a full disk keeps entries in memory, so that it can serve reads. */
     if (!replica->self_info.is_disk_low || replica->status.role == RAFT_LEADER) {
+        limit = min_u64(budget, with_disk + (has_earlier ? debt->earlier_bytes : 0));
         budget = with_disk;
     }
     debt->wants_throttle = bytes > budget / 4 * 3 && is_saving(replica);
     /* Followers can commit without the leader's disk, but the entries wait for it in memory. */
     bool is_disk_behind =
         is_much_waiting && replica->status.persisted_index < replica->applied_index;
-    debt->holds_writes = is_disk_behind || (bytes > budget && is_saving(replica));
+    debt->holds_writes = is_disk_behind || (bytes > limit && is_saving(replica));
     debt->holds_appends = debt->holds_writes || (is_much_waiting && is_working_off(replica)) ||
                           snapshot_space_holds_appends(replica);
 }

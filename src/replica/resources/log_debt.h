@@ -34,6 +34,10 @@ struct log_debt {
     uint64_t waiting_from;
     uint64_t waiting_to;
     uint64_t waiting_bytes;
+    /* The debt and the last snapshot when the disk became low. That debt is already on the disk, so
+     * the smaller budget of a low disk holds writes only for what is added to it. */
+    uint64_t earlier_bytes;
+    uint64_t earlier_index;
     bool wants_snapshot;
     bool wants_throttle;
     bool holds_writes;  /* of a leader */

@@ -131,12 +131,15 @@ static bool is_held_by_values(const struct replica *replica)
 void backlog_turn(struct replica *replica)
 {
     const struct disk_stall *stall = replica->stall;
-    /* The gate opens if a snapshot hangs, so a short wait for the disk does not count for it. */
     const bool is_gate_moving = value_gate_turn(replica) && !may_be_lost(replica);
+    struct batches *batches = &replica->batches;
     if (replica->status.leader != RAFT_ID_NONE &&
-        (is_gate_moving || (stall->snapshot.waited_ms == 0 && replica->batches.bytes > 0 &&
+        (is_gate_moving || (stall->snapshot.waited_ms == 0 && batches->bytes > 0 &&
                             (is_held_by_snapshot(replica) || is_held_by_values(replica))))) {
-        replica->batches.backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
+        /* The time in which a snapshot hangs counts against request-timeout. */
+        const uint64_t progress_ms = replica->now_ms - stall->snapshot.waited_ms;
+        batches->backlog_ms = max_u64(batches->backlog_ms, progress_ms);
+        batches->clients.progress_ms = max_u64(batches->clients.progress_ms, progress_ms);
     }
 }
 

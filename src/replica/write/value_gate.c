@@ -110,7 +110,7 @@ uint64_t value_gate_weigh_keys(const struct replica *replica, struct slice keys)
             bytes += keyspace_item_saved_bytes(replica->keyspace, item);
         }
     }
-    return 2 * bytes; /* A value counts as unsaved for its trial, and again for the commit. */
+    return 2 * bytes; /* A snapshot may begin between the trial and the commit. */
 }
 
 static uint64_t flight_bytes(const struct gate_allowance *allowance)
@@ -229,7 +229,10 @@ bool value_gate_turn(struct replica *replica)
     gate->is_on = true;
     gate->has_many_values =
         figures.loose_bytes + figures.cold_bytes + gate->promised_bytes > memory_bytes / 4;
-    gate->is_closed = gate->has_many_values && (is_full || is_peer_full);
+    /* On a low disk, a few more heavy writes would make the leader hold deletions too. */
+    const bool lacks_space =
+        is_saving && replica->self_info.is_disk_low && replica->debt->wants_throttle;
+    gate->is_closed = gate->has_many_values && (is_full || is_peer_full || lacks_space);
     gate->awaits_slow_save = is_peer_full || cold_limit_is_save_slow(replica);
     gate->flight_bytes_max = share / FLIGHT_DIVISOR;
     add_credit(gate, share / CREDIT_DIVISOR,

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "kv/keyspace/keyspace_cold.h"
 #include "lib/unit_text.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
@@ -180,12 +181,14 @@ static void turn_busy_script_heavy(void)
     shard_lab_run(PROMPT_MS);
 }
 
-UNIT_TEST(forward_unsaved, a_snapshot_that_hangs_does_not_extend_the_timeout)
+static void expect_timeout_after_hang(void)
 {
-    turn_busy_script_heavy();
     struct lab_node *node = shard_lab_leader(1);
     for (uint32_t i = 0; i < node->state.operations_count; i++) {
         node->state.operations[i].due_ms += 8000;
+    }
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_disk_stall(&node->lab->nodes[i].disk, node->lab->now_ms, 8000);
     }
     struct lab_client late;
     lab_client_open(&late, node, NULL);
@@ -198,6 +201,20 @@ UNIT_TEST(forward_unsaved, a_snapshot_that_hangs_does_not_extend_the_timeout)
     }
     shard_lab_run(20000);
     shard_lab_close();
+}
+
+UNIT_TEST(forward_unsaved, a_snapshot_that_hangs_does_not_extend_the_timeout)
+{
+    turn_busy_script_heavy();
+    expect_timeout_after_hang();
+}
+
+UNIT_TEST(forward_unsaved, a_closed_gate_does_not_extend_the_timeout_on_disks_that_hang)
+{
+    store_values("'SET',k,v");
+    start_writers(shard_lab_leader(1), "APPEND {c}", "x");
+    shard_lab_run(PROMPT_MS);
+    expect_timeout_after_hang();
 }
 
 UNIT_TEST(forward_unsaved, a_busy_script_that_turns_heavy_does_not_time_out)
@@ -240,4 +257,22 @@ UNIT_TEST(forward_unsaved, lent_new_values_with_a_common_key_pause_no_other_clie
 {
     store_values("'SET',k,v");
     expect_only_writers_wait(find_follower(), CREATE_LENT "1 {b}all {c}new", "x", "+OK\r\n");
+}
+
+static void expect_one_unsaved_value(const char *create, const char *script)
+{
+    store_values(create);
+    shard_lab_expect(0, script, ":");
+    shard_lab_run(PROMPT_MS);
+    const uint64_t bytes =
+        keyspace_cold_figures(shard_lab_leader(1)->replica->keyspace).unsaved_bytes;
+    CU_ASSERT(bytes >= 100000 && bytes < 200000);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_unsaved, a_value_counts_once_for_its_trial_and_its_commit)
+{
+    expect_one_unsaved_value("'SET',k,v", APPEND_LENT "2 b c {c}0");
+    expect_one_unsaved_value("'HSET',k,'f',v",
+                             "EVAL return\tredis.call('HSET',KEYS[2],'g',1) 2 b {c}0");
 }

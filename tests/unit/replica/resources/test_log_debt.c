@@ -162,3 +162,26 @@ UNIT_TEST(log_debt, a_low_disk_keeps_the_log_short_until_only_deletions_fit)
     }
     snapshot_lab_close_with(&lab, &client);
 }
+
+UNIT_TEST(log_debt, the_log_from_before_a_disk_became_low_holds_no_deletion)
+{
+    enum { MB = 1024 * 1024 };
+    struct lab_node *node = open_cluster(1, 1);
+    struct replica *replica = node->replica;
+    limit(node);
+    node->state.delay_ms_max = SLOW_MS;
+    CU_ASSERT(write_values() < WRITES); /* A snapshot is running now. */
+    SET_OPTION(replica, snapshot.node_bytes, 1000 * MB);
+    replica->save->log_bytes += 30 * MB;
+    log_debt_turn(replica);
+    snapshot_save_set_resources(replica, (struct schedule_resources){.memory_bytes = MB});
+    snapshot_space_note_disk(replica, 48 * MB, 0);
+    replica->self_info.is_disk_low = true;
+    log_debt_turn(replica);
+    CU_ASSERT(!replica->debt->holds_writes && replica->debt->wants_throttle);
+    replica->save->log_bytes += 5 * MB;
+    log_debt_turn(replica);
+    CU_ASSERT(replica->debt->holds_writes);
+    speed_up_snapshots(node);
+    snapshot_lab_close_with(&lab, &client);
+}
