@@ -143,15 +143,16 @@ void log_debt_turn(struct replica *replica)
     const uint64_t with_disk = min_u64(budget, disk_budget_bytes(replica));
     debt->wants_snapshot |= bytes > with_disk / 2;
     if (!replica->self_info.is_disk_low) {
-        debt->earlier_bytes = bytes;
-        debt->earlier_index = replica->save->index;
+        debt->low_log_bytes = replica->save->log_bytes;
     }
-    const bool has_earlier =
-        replica->self_info.is_disk_low && debt->earlier_index == replica->save->index;
+    const uint64_t earlier_bytes =
+        replica->self_info.is_disk_low
+            ? minus_u64(debt->low_log_bytes, replica->save->saved_log_bytes)
+            : 0;
     uint64_t limit = budget;
     /* A follower with a full disk keeps entries in memory, so that it can serve reads. */
     if (!replica->self_info.is_disk_low || replica->status.role == RAFT_LEADER) {
-        limit = min_u64(budget, with_disk + (has_earlier ? debt->earlier_bytes : 0));
+        limit = min_u64(budget, with_disk + earlier_bytes);
         budget = with_disk;
     }
     debt->wants_throttle = bytes > budget / 4 * 3 && is_saving(replica);

@@ -34,10 +34,9 @@ struct log_debt {
     uint64_t waiting_from;
     uint64_t waiting_to;
     uint64_t waiting_bytes;
-    /* The debt and the last snapshot when the disk became low. That debt is already on the disk, so
-     * the smaller budget of a low disk holds writes only for what is added to it. */
-    uint64_t earlier_bytes;
-    uint64_t earlier_index;
+    /* snapshot_save.log_bytes when the disk became low. The log up to there already has its space,
+     * so the smaller budget of a low disk holds writes only for later entries. */
+    uint64_t low_log_bytes;
     bool wants_snapshot;
     bool wants_throttle;
     bool holds_writes;  /* of a leader */
