@@ -39,6 +39,8 @@ enum {
      * flushes, which so many commits must share. */
     FOLD_ROW_BYTES = 256 * 1024,
     FOLD_COMMITS_MIN = 48,
+    /* More rows come from large commits, which must not be copied when small ones follow. */
+    FOLD_ROW_BYTES_MAX = 2 * 1024 * 1024,
     /* A slow disk must show progress within a backlog. A larger unit is a group of its own. */
     GROUP_BYTES_MAX = 4 * 1024 * 1024,
     GROUP_BYTES_MIN = 256 * 1024,
@@ -143,8 +145,9 @@ static bool wal_is_long(const struct log_store *store)
 
 static bool is_worth_folding(const struct log_store *store)
 {
-    return has_small_commits(store) ||
-           sqlite_file_wal_bytes(&store->db.file) > DENSE_FACTOR * store->db.row_bytes;
+    return store->db.row_bytes <= FOLD_ROW_BYTES_MAX &&
+           (has_small_commits(store) ||
+            sqlite_file_wal_bytes(&store->db.file) > DENSE_FACTOR * store->db.row_bytes);
 }
 
 static bool is_larger_than(const struct log_store *store, uint64_t bytes)
