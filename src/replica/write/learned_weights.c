@@ -120,11 +120,14 @@ void learned_weights_note_sent(struct replica *replica, uint64_t kind, uint32_t 
     }
 }
 
-static void add_sample(struct learned_weight *weight, uint64_t bytes)
+/* A run that needs another shard stops early, so it does not show what a complete run costs. */
+static void add_sample(struct learned_weight *weight, uint64_t bytes, bool has_escaped)
 {
-    if (weight != NULL) {
+    if (weight != NULL && (!has_escaped || bytes > weight->bytes)) {
         weight->samples = min_u64(weight->samples + 1, AVERAGED_RUNS);
         weight->bytes = (weight->bytes * (weight->samples - 1) + bytes) / weight->samples;
+    }
+    if (weight != NULL) {
         weight->flight_runs = minus_u64(weight->flight_runs, 1);
         weight->earned_runs += FIRST_FLIGHT_RUNS + weight->earned_runs < 2 * weight->peak_runs;
     }
@@ -153,6 +156,6 @@ void learned_weights_run(struct replica *replica, struct command_context *run)
     const uint64_t sample =
         bytes > FORESEEN_FACTOR * foreseen + NEGLIGIBLE_BYTES ? bytes - foreseen : 0;
     struct learned_weight *own = use_weight(replica, kind);
-    add_sample(find_common(replica, kind, own), sample);
-    add_sample(own, sample);
+    add_sample(find_common(replica, kind, own), sample, run->has_escaped);
+    add_sample(own, sample, run->has_escaped);
 }

@@ -114,6 +114,18 @@ UNIT_TEST(forward_unsaved, a_script_that_was_light_for_one_client_pauses_no_othe
     expect_only_writers_wait(shard_lab_leader(1), APPEND_UNDECLARED, "x", ":100001\r\n");
 }
 
+UNIT_TEST(forward_unsaved, runs_that_leave_the_shard_do_not_make_a_script_seem_light)
+{
+    store_values("'SET',k,v");
+    shard_lab_expect(1, APPEND_UNDECLARED "100", ":100001");
+    start_writers(shard_lab_leader(1),
+                  "EVAL return\tredis.call('APPEND',ARGV[1],'x') 1 {c}none {b}", "x");
+    shard_lab_run(3000);
+    end_writers(":1\r\n");
+    shard_lab_expect(1, APPEND_UNDECLARED "100", ":100002");
+    expect_only_writers_wait(shard_lab_leader(1), APPEND_UNDECLARED, "x", ":100001\r\n");
+}
+
 UNIT_TEST(forward_unsaved, undeclared_keys_in_transactions_pause_no_other_client)
 {
     store_values("'SET',k,v");
