@@ -195,6 +195,7 @@ uint64_t command_estimate_unsaved(const struct command_context *context, bool is
     for (const struct item *item; (item = walk_next(&walk)) != NULL;) {
         if (is_paused && !keyspace_item_is_cold(item)) {
             padding = 0;
+            bytes += keyspace_item_saved_bytes(context->keyspace, item);
             continue;
         }
         padding = minus_u64(padding, keyspace_item_facts(item).bytes);

@@ -43,7 +43,7 @@ bool command_changes_droppable(const struct command_context *context);
 uint64_t command_weigh_values(const struct command_context *context, struct buf *changed);
 
 /* Estimates the unsaved values that a write adds on this node, beyond the size of its arguments.
- * is_paused: another command may be changing a value in memory, so only cold ones are examined. */
+ * is_paused: another command may be changing a value in memory, so the estimate is less exact. */
 uint64_t command_estimate_unsaved(const struct command_context *context, bool is_paused);
 
 /* Whether a write can add much more data than its arguments have: one with may_amplify, or one that

@@ -202,6 +202,7 @@ uint64_t keyspace_item_loadable_bytes(const struct item *item)
                : 0;
 }
 
+/* This is safe during a pause, because a value is not loose while its memory is being changed. */
 uint64_t keyspace_item_saved_bytes(const struct keyspace *keyspace, const struct item *item)
 {
     if (item_is_stub(item)) {

@@ -105,8 +105,7 @@ uint64_t value_gate_weigh_keys(const struct replica *replica, struct slice keys)
         const struct item *item =
             key.is_overwritten ? NULL
                                : keyspace_peek_stored(replica->keyspace, key.database, key.name);
-        /* A paused command may be changing any value that is in memory. */
-        if (item != NULL && (!replica_is_paused(replica) || keyspace_item_is_cold(item))) {
+        if (item != NULL) {
             bytes += keyspace_item_saved_bytes(replica->keyspace, item);
         }
     }

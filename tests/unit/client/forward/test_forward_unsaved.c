@@ -5,7 +5,9 @@
 #include "kv/keyspace/keyspace_cold.h"
 #include "lib/unit_text.h"
 #include "replica/replica_internal.h"
+#include "replica/write/value_gate.h"
 #include "unit/client/forward/forward_lab.h"
+#include "wire/shard/shard_call.h"
 
 /* Saving all values takes twice as long as request-timeout. */
 enum { WRITERS = 100, MEMORY_BYTES = 4 << 20, BYTES_PER_MS = 1000, PROMPT_MS = 200 };
@@ -287,4 +289,28 @@ UNIT_TEST(forward_unsaved, a_value_counts_once_for_its_trial_and_its_commit)
     expect_one_unsaved_value("'SET',k,v", APPEND_LENT "2 b c {c}0");
     expect_one_unsaved_value("'HSET',k,'f',v",
                              "EVAL return\tredis.call('HSET',KEYS[2],'g',1) 2 b {c}0");
+}
+
+UNIT_TEST(forward_unsaved, values_in_memory_have_their_weight_while_a_command_is_paused)
+{
+    store_values("'SET',k,v");
+    shard_lab_expect(1, "GETRANGE {c}100 0 0", "$1");
+    struct lab_node *leader = shard_lab_leader(1);
+    struct lab_client loader;
+    leader->rows.delay_ms = 100;
+    lab_client_open(&loader, leader, NULL);
+    (void)forward_lab_say(&loader, "EVAL for\ti=0,60\tdo\tredis.call('GET','{c}'..i)end 1 c");
+    shard_lab_run(50);
+    CU_ASSERT_FATAL(replica_is_paused(leader->replica));
+    const struct slice append[] = {SLICE_LITERAL("APPEND"), SLICE_LITERAL("{c}100"),
+                                   SLICE_LITERAL("x")};
+    struct buf keys = {0};
+    call_key_put(&keys, &(struct call_key){.name = append[1]});
+    CU_ASSERT(value_gate_weigh(leader->replica, 0, append, 3).bytes >= 100000);
+    CU_ASSERT(value_gate_weigh_keys(leader->replica, buf_slice(&keys)) >= 100000);
+    buf_deinit(&keys);
+    leader->rows.delay_ms = 0;
+    shard_lab_run(2000);
+    lab_client_deinit(&loader);
+    shard_lab_close();
 }
