@@ -240,8 +240,8 @@ static bool prefer_backup(struct choosing *choosing, struct archive_moment *mome
     return is_listed;
 }
 
-/* Every refusal of a time passes through the listing, so the two cannot disagree. The log may show
- * what no mark does, such as two clock steps that cancel each other. That only causes a warning. */
+/* Refuses a time only if quorumctl times flags it or does not list it. The log can reveal clock
+ * errors that the marks do not, such as two steps that cancel out. Those only cause a warning. */
 static bool choose_listed(struct choosing *choosing, const struct archive_moment *moment)
 {
     struct archive_choice *out = choosing->out;

@@ -1,7 +1,7 @@
 /* archive_choice.h -- what --until selects in an archive.
  *
  * A time is refused if it is in a gap, before the first point, or over five seconds after the last
- * one. No time that archive_ranges.h lists as only restorable is refused.
+ * one. A time that archive_ranges.h lists as restorable, and does not flag, is always accepted.
  *
  * SHARD:INDEX selects the newest point that has nothing after that entry. For a shard that was
  * replaced or recovered since, the ID of its Raft group takes the place of SHARD. 0:INDEX never

@@ -37,7 +37,7 @@ static void add_range(struct archive_lags *lags, uint64_t number, int64_t from_m
     lags->ranges[lags->count++] = (struct lag_range){{from_ms, to_ms}, number};
 }
 
-/* The times that select the leg's first point end here. */
+/* Returns the end of the time range that selects the leg's first point. */
 static int64_t end_of(const struct archive_leg *leg)
 {
     return later_of(leg->to_ms, leg->from_ms + leg->span_ms);
@@ -75,14 +75,14 @@ static void take_shard(struct archive_lags *lags, const struct archive_leg *leg,
     } else {
         add_range(lags, lag->step_number, log_time_now(&point->marks[at]), lag->repeats_to_ms);
     }
-    /* After a step, a punctual mark does not show that the clock was right before. */
+    /* A mark that is on time after a clock step does not prove that the clock was right before. */
     if (leg->step_ms != 0 && (was_late || is_late)) {
         add_range(lags, UINT64_MAX, leg->from_ms, end_of(leg));
     }
     if (was_late && is_late && leg->step_ms == 0) {
         lag->late = lag->legs == 0 ? (struct time_range){leg->from_ms, leg->to_ms} : lag->late;
         widen(&lag->late, leg->from_ms, leg->to_ms);
-        /* The points of a walk need not be neighbours. */
+        /* A walk of the timeline may skip points, whose legs count too. */
         lag->legs += 1 + minus_u64(later->point.previous, point->point.number);
         return;
     }

@@ -1,4 +1,4 @@
-/* archive_lags.h -- the times at which a shard's wrong clock may keep a write out of their point.
+/* archive_lags.h -- finds the times whose restore may miss a write due to a shard's wrong clock.
  *
  * Only the log shows whether there was such a write (archive_moment.c). This code has only the
  * marks, so it assumes that every shard was writing all the time.
@@ -24,12 +24,12 @@ struct archive_lags {
     struct shard_lag {
         struct time_range late; /* the consecutive legs in which all its marks were late */
         uint64_t legs;          /* the number of those legs */
-        int64_t repeats_to_ms;  /* the time that the points had reached when it was set back */
+        int64_t repeats_to_ms;  /* the time reached before its clock was set back */
         uint64_t step_number;   /* of the point after that step */
     } shards[LIMIT_SHARDS];
 };
 
-/* Takes each pair of points in turn. later is NULL after the newest point. */
+/* Call this for each pair of successive points, oldest first. For the newest, later is NULL. */
 void archive_lags_take(struct archive_lags *lags, const struct timed_point *point,
                        const struct timed_point *later);
 

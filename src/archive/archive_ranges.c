@@ -10,7 +10,7 @@
     ((printing)->query != NULL ? (void)0                                                           \
                                : archive_print((printing)->archive, ARCHIVE_OUTPUT, __VA_ARGS__))
 
-/* What the listing has for one time. */
+/* The result of looking up one time in the listing. */
 struct query {
     int64_t time_ms;
     struct archive_point *point;
@@ -27,8 +27,7 @@ struct printing {
     uint32_t listed_capacity;
     /* The manifests of version 0.4.0 lack the marks, so a walk has to find the clock steps. */
     bool has_walked;
-    struct time_range
-        unchecked; /* the walk cannot find all steps of single shards in these times */
+    struct time_range unchecked; /* the walk may miss a single shard's clock step in this range */
     struct archive_lags lags;
     struct archive_leg *stretches; /* each joins consecutive legs with the same clocks */
     uint32_t count;

@@ -73,7 +73,7 @@ bool publish_is_overtaken(struct archive *archive, const struct archive_point *p
     struct archive_object last;
     struct archive_point newest = {.number = 0};
     *is_overtaken = false;
-    /* A repair continues before damaged manifests, so those do not count. */
+    /* Damaged manifests are skipped, because a repair resumes from the last intact one. */
     if (!archive_tree_find_last(&tree, UINT64_MAX, &last) ||
         ((int64_t)last.key > published->time_ms && !resume_find_newest(archive, true, &newest))) {
         return false;

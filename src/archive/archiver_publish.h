@@ -1,6 +1,6 @@
 /* archiver_publish.h -- the steps by which an archiver publishes a batch of points.
  *
- * The last two functions use the store, and do not use the tracks.
+ * Only publish_is_overtaken and publish_batch use the store, and they do not use the tracks.
  */
 #ifndef QUORUM_ARCHIVE_ARCHIVER_PUBLISH_H
 #define QUORUM_ARCHIVE_ARCHIVER_PUBLISH_H

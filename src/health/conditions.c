@@ -81,8 +81,8 @@ bool health_if_all_quarantined(struct health_check *check)
     return all_responding_voters(check->view, cannot_apply) && !health_if_state_lost(check);
 }
 
-/* A leader that has not stepped down yet refills an empty voter, but cannot give it back its vote.
- */
+/* A voter that lost its data need not be empty. A leader without a majority can copy the log to it
+ * before stepping down, but cannot restore its right to vote. */
 static bool has_lost_data(const struct health_member *member)
 {
     return member->responds && (member->next_index == 1 ||
@@ -493,7 +493,8 @@ bool health_if_disk_slow(struct health_check *check)
     return flush_ms > HEALTH_FLUSH_SLOW_MS;
 }
 
-/* Old versions of rows, a merge and a copy for a backup or another node need the rest. */
+/* Besides the data, the disk holds old row versions, merge output, and a copy for a backup or
+ * another node. */
 bool health_if_disk_small(struct health_check *check)
 {
     enum { DISK_FACTOR = 5, DISK_BASE_BYTES = 400 * 1024 * 1024 };

@@ -23,7 +23,8 @@ enum {
     /* One that runs answers within this, and one that is silent is dialled again within that. */
     FOUNDING_ANSWER_MS = 1000,
     FOUNDING_REDIAL_MS = 5000,
-    /* Within this time, a node without a leader accepts unlisted callers, and they redial it. */
+    /* Enough time for a leaderless node to start accepting unlisted peers, and for them to
+     * reconnect. */
     FOUNDING_STANDBY_MS = 8000,
 };
 
@@ -82,7 +83,7 @@ static struct survey take_survey(const struct server *server)
     return survey;
 }
 
-/* A standby has the data but is not in peers, so a blank node can only wait for its call. */
+/* A standby has the data but is not in peers, so an empty node must wait for it to connect. */
 static bool expects_standby(const struct config *config)
 {
     uint32_t count = 1;

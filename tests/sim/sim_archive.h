@@ -58,7 +58,7 @@ struct sim_archive {
     uint64_t listed_mark; /* the highest one that a shard of the catalog has begun */
     uint64_t busy_from_ms, busy_until_ms; /* without faults, points must keep forming meanwhile */
     bool is_complete;                     /* the last point must have all changes */
-    /* The archiver publishes each point by itself, and loses no log. Shards are still cut off. */
+    /* The archiver publishes each point separately, and loses no log. Shards are still cut off. */
     bool keeps_all;
 };
 

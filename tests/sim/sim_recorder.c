@@ -60,7 +60,7 @@ static void write_down_unknown(struct sim_recorder *recorder, uint64_t begin, st
     buf_deinit(text);
 }
 
-/* As in Redis, a blocked client pops from the key that woke it, even if an earlier key has got
+/* As in Redis, a blocked client pops from the key that woke it, even if an earlier key now has
  * elements too. */
 static bool has_blocked(const struct sim_recorder *recorder, const struct sim_recorded *request)
 {

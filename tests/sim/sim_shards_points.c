@@ -215,7 +215,8 @@ static void check_archive(struct sim_crowd *crowd)
     mem_free(checking.arrivals);
 }
 
-/* The faults of the first archive cost it many points, and rare states with them. */
+/* Injected faults make the first archive lose many points, including rare states. A second archive
+ * therefore keeps all points. */
 void sim_crowd_check_points(struct sim_crowd *crowd)
 {
     check_archive(crowd);

@@ -111,7 +111,7 @@ struct archiver {
         bool is_repairing;  /* this is that new session, and it has no point yet */
         bool awaits_check;  /* this is that new session, and no check has passed yet */
         bool is_held_up;    /* changes have waited too long for a point */
-        bool is_alone;      /* it has held the lease since it last looked for other points */
+        bool is_alone;      /* the lease has been held since the last publish_is_overtaken */
         bool is_overtaken;  /* another archiver has published points, so this session has to end */
         uint64_t publications; /* of batches of points */
         double looked_ms;      /* when the publisher last looked for a point */
@@ -135,7 +135,7 @@ static inline double archiver_now_ms(void)
     return ctl_clock_ms(CLOCK_MONOTONIC);
 }
 
-/* With the lock held. The leader grants the lease for three seconds. */
+/* The caller holds the lock. The leader grants the lease for three seconds. */
 static inline bool archiver_has_lease(const struct archiver *archiver)
 {
     return archiver_now_ms() < archiver->confirmed_ms + 3000;

@@ -229,7 +229,7 @@ static bool is_user(const struct state_row *row)
            row->value.size >= sizeof(uint64_t);
 }
 
-/* Other shards than 0 mark a user as a copy, as replica/shard/definitions_apply.c does. Otherwise
+/* Shards other than 0 mark a user as a copy, as replica/shard/definitions_apply.c does. Otherwise
  * the user's next change would look like a new user, and end its logins. */
 static void put_user(const struct resharding *resharding, const struct state_row *row,
                      struct buf *out)

@@ -98,8 +98,7 @@ static bool expects_archive(const struct ctl_survey *survey)
     return info != NULL && ctl_info_number(info, "expected_archivers", 0) > 0;
 }
 
-/* An archiver cannot report before the cluster has formed, so a new leader does not count them yet.
- */
+/* Archivers cannot report before the cluster has formed, so a new leader has no count yet. */
 static bool awaits_first_archiver(const struct ctl_survey *survey)
 {
     return expects_archive(survey) &&

@@ -274,7 +274,7 @@ static enum store_outcome choose_in_profile(const struct choice *choice, struct 
     for (size_t i = 0; i < S3_CONFIG_FILES && outcome == STORE_MISSING; i++) {
         outcome = choose_keys(choice, &choice->config->files[i]);
     }
-    /* Unusable keys have never worked, so the role beside them applies, as in botocore. */
+    /* If a profile's keys are unusable, its role_arn applies, as in botocore. */
     if (outcome == STORE_REFUSED && choice->source->count == 1 &&
         get(choice, "role_arn").size > 0) {
         s3_source_deinit(choice->source);

@@ -10,7 +10,7 @@
 #include "replica/service.h"
 #include "replica/shard/shards.h"
 
-/* Only a leader has rows. */
+/* The peers' replication progress. It is empty unless this node is the leader. */
 struct peers_progress {
     struct raft_progress rows[LIMIT_MEMBERS];
     uint32_t count;

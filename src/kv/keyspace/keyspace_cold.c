@@ -202,7 +202,8 @@ uint64_t keyspace_item_loadable_bytes(const struct item *item)
                : 0;
 }
 
-/* This is safe during a pause, because a value is not loose while its memory is being changed. */
+/* This is safe while a command is paused, because a value lacks ITEM_IS_LOOSE while its memory is
+ * being changed. */
 uint64_t keyspace_item_saved_bytes(const struct keyspace *keyspace, const struct item *item)
 {
     if (item_is_stub(item)) {

@@ -16,6 +16,7 @@ struct held_call {
     uint8_t bytes[];
 };
 
+/* The weight that a transaction has reserved at the value gate until its lock ends. */
 struct promise {
     struct list link;
     struct call_name lock;
@@ -91,7 +92,7 @@ static bool charge_call(struct replica *replica, struct held_calls *calls,
             list_push_back(&calls->promises, &promise->link);
         }
         promise->bytes += weight.bytes;
-        /* It expires, because two transactions may wait at the gates of each other's shards. */
+        /* A promise expires, because two transactions may wait at each other's shards. */
         promise->until_ms = replica->now_ms + replica->options.request_timeout_ms / 2;
     }
     return value_gate_charge(replica, GATE_CALLS, weight);

@@ -34,8 +34,8 @@ struct log_debt {
     uint64_t waiting_from;
     uint64_t waiting_to;
     uint64_t waiting_bytes;
-    /* snapshot_save.log_bytes when the disk became low. The log up to there already has its space,
-     * so the smaller budget of a low disk holds writes only for later entries. */
+    /* The value of snapshot_save.log_bytes when disk space became low. Earlier entries are already
+     * stored, so only later ones count against the reduced budget that delays writes. */
     uint64_t low_log_bytes;
     bool wants_snapshot;
     bool wants_throttle;

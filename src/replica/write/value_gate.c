@@ -228,7 +228,7 @@ bool value_gate_turn(struct replica *replica)
     gate->is_on = true;
     gate->has_many_values =
         figures.loose_bytes + figures.cold_bytes + gate->promised_bytes > memory_bytes / 4;
-    /* On a low disk, a few more heavy writes would make the leader hold deletions too. */
+    /* With little disk space, a few more heavy writes would make the leader delay deletions too. */
     const bool lacks_space =
         is_saving && replica->self_info.is_disk_low && replica->debt->wants_throttle;
     gate->is_closed = gate->has_many_values && (is_full || is_peer_full || lacks_space);

@@ -39,7 +39,8 @@ enum {
      * flushes, which so many commits must share. */
     FOLD_ROW_BYTES = 256 * 1024,
     FOLD_COMMITS_MIN = 48,
-    /* More rows come from large commits, which must not be copied when small ones follow. */
+    /* A WAL with more row data holds large commits. Small commits that follow them must not wait
+     * for a checkpoint that copies this data. */
     FOLD_ROW_BYTES_MAX = 2 * 1024 * 1024,
     /* A slow disk must show progress within a backlog. A larger unit is a group of its own. */
     GROUP_BYTES_MAX = 4 * 1024 * 1024,
