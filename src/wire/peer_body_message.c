@@ -81,7 +81,8 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         bytes_put_u64(out, info->data_bytes);
         bytes_put_u64(out, info->next_index);
         bytes_put_u64(out, info->archivers);
-        bytes_put_u64(out, info->lacks_vote);
+        bytes_put_u32(out, info->lacks_vote);
+        bytes_put_u32(out, info->lacks_state);
     }
 }
 
@@ -157,7 +158,8 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
         out->data_bytes = bytes_get_u64(reader);
         out->next_index = bytes_get_u64(reader);
         out->archivers = (uint32_t)bytes_get_u64(reader);
-        out->lacks_vote = bytes_get_u64(reader) != 0;
+        out->lacks_vote = bytes_get_u32(reader) != 0;
+        out->lacks_state = bytes_get_u32(reader) != 0;
     }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
@@ -197,6 +199,7 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     out->next_index = 0;
     out->archivers = 0;
     out->lacks_vote = false;
+    out->lacks_state = false;
     if (bytes_left(reader) > 0) {
         get_more_info(reader, out);
     }

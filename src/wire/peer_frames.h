@@ -177,7 +177,8 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *     1816    8  data_bytes
  *     1824    8  next_index
  *     1832    8  archivers
- *     1840    8  lacks_vote */
+ *     1840    4  lacks_vote
+ *     1844    4  lacks_state */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 

@@ -123,6 +123,7 @@ struct peer_node_info {
     uint64_t next_index;     /* after its last entry, so 1 without data; 0: not reported */
     uint32_t archivers;      /* of a leader: its running archivers, plus 1; 0: not known */
     bool lacks_vote;         /* because of its role, or because it has lost data */
+    bool lacks_state;        /* it has only its log until it has fetched a snapshot */
 };
 
 /* A snapshot is told from any other by all four together. */

@@ -84,7 +84,8 @@ static void reply_failure(struct session *session, const struct peer_change *cha
     } else if (result == RESULT_UNREACHABLE) {
         reply_error(reply, "NOQUORUM after this change too few voters would be reachable, so the "
                            "cluster might be unable to commit writes. Nothing was done: start the "
-                           "voters that are down, or repeat with FORCE");
+                           "voters that are down, wait for those that are fetching a snapshot, or "
+                           "repeat with FORCE");
     } else if (result == RESULT_LIMIT) {
         reply_error_format(reply,
                            "TOOMANYMEMBERS a cluster has at most %d members: remove one first",

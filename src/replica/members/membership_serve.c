@@ -36,6 +36,31 @@ static enum result step_change(struct replica *replica, const struct peer_change
     return result;
 }
 
+/* Only a leader sends snapshots, so voters that all lack a state could never get one again. */
+static bool drops_last_state(const struct replica *replica, const struct raft_change *change)
+{
+    if (change->force ||
+        (change->kind != RAFT_CHANGE_REMOVE && change->kind != RAFT_CHANGE_DEMOTE)) {
+        return false;
+    }
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    uint32_t voters = 0;
+    bool drops_state = false;
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        const struct raft_member *member = &configuration->members[i];
+        const struct peer_node_info *info = member->id == replica->self
+                                                ? &replica->self_info
+                                                : replica_peer_info(replica, member->id);
+        const bool has_state = member->role == RAFT_VOTER && (info == NULL || !info->lacks_state);
+        if (has_state && member->id != change->member.id) {
+            return false;
+        }
+        drops_state |= has_state;
+        voters += member->role == RAFT_VOTER;
+    }
+    return drops_state && voters > 1;
+}
+
 enum result membership_accept(struct replica *replica, uint64_t asker,
                               const struct peer_change *change)
 {
@@ -48,6 +73,9 @@ enum result membership_accept(struct replica *replica, uint64_t asker,
     if (membership->pending_count == LIMIT_CHANGES_PENDING ||
         (brings_address && !is_own_move && shard_identity_keeps_addresses(replica))) {
         return RESULT_BUSY;
+    }
+    if (change->kind == PEER_CHANGE_MEMBERS && drops_last_state(replica, &change->change)) {
+        return RESULT_UNREACHABLE;
     }
     enum result result = step_change(replica, change);
     if (result != RESULT_OK || change->number == 0) {

@@ -29,6 +29,7 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "replica/members/node_info.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
@@ -405,6 +406,10 @@ void snapshot_receive_turn(struct replica *replica)
         say_state_is_missing(replica);
     }
     snapshot_install_turn(replica);
+    if (replica->self_info.lacks_state != replica->is_state_missing) {
+        replica->self_info.lacks_state = replica->is_state_missing;
+        announce_to_all(replica);
+    }
     if (receive->phase != RECEIVE_FETCHING) {
         return;
     }

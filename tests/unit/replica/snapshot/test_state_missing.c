@@ -178,3 +178,27 @@ UNIT_TEST(replica_state_missing, a_node_without_its_state_does_not_lead)
     CU_ASSERT_STRING_EQUAL(snapshot_lab_ask(leader, "DBSIZE", 1000), ":120\r\n");
     snapshot_lab_close_with(&lab, &client);
 }
+
+UNIT_TEST(replica_state_missing, the_last_voter_with_a_state_keeps_its_vote)
+{
+    struct lab_node *leader = snapshot_lab_open_with(&lab, &client, 2, 94);
+    snapshot_lab_write(&client, 1, 30);
+    struct lab_node *follower = lab_follower(&lab);
+    leader->state.copy_ms = 5000;
+    lab_crash(follower);
+    follower->is_state_missing = true;
+    snapshot_lab_start(follower);
+    (void)lab_client_hear(&client, 1000);
+    const char *demote = leader->number == 0 ? "QUORUM DEMOTE node-1" : "QUORUM DEMOTE node-2";
+    const char *remove = leader->number == 0 ? "QUORUM REMOVE node-1" : "QUORUM REMOVE node-2";
+                     leader == lab_leader(&lab));
+                     CU_ASSERT_TRUE(
+                         unit_begins(lab_client_ask(&client, demote, 100), "-NOQUORUM "));
+                     CU_ASSERT_TRUE(
+                         unit_begins(lab_client_ask(&client, remove, 100), "-NOQUORUM "));
+                     follower->is_state_missing = false;
+                     CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 10000));
+                     lab_run_for(&lab, 20);
+                     CU_ASSERT_TRUE(unit_begins(lab_client_ask(&client, demote, 100), ":"));
+                     snapshot_lab_close_with(&lab, &client);
+}
