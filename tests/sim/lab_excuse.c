@@ -18,6 +18,7 @@ static const struct {
     [EXCUSE_SLOW_CLIENT] = {"late reply: the client read slowly", 70},
     [EXCUSE_POSTPONED] = {"late reply: the command was postponed", 10},
     [EXCUSE_BACKLOG] = {"late reply: costly writes before it were being applied", 10},
+    [EXCUSE_COLD_VALUE] = {"late reply: a read met a long command after its value was loaded", 10},
     [EXCUSE_DISTANT_SMALL_NODE] = {"late first commit: a small, distant voter was catching up", 10},
     [EXCUSE_SECOND_SHARD] = {"error: the command was taken before the second shard joined", 40},
     [EXCUSE_REMOVED_NODE] = {"error without a fault: the client's shard was removed", 10},

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "base/min_max.h"
 #include "replica/service.h"
 #include "sim/lab_excuse.h"
 
@@ -14,6 +15,8 @@ enum {
     JITTER_MS_MAX = 10,
     /* Split votes are possible, so this allows for several election timeouts of up to 7 s. */
     ELECTION_MS_MAX = 40000,
+    SMALL_NODE_MS_MAX = 3 * ELECTION_MS_MAX,
+    SMALL_NODE_ENTRY_MS = 100, /* added to that for each entry of the log */
     SMALL_NODE_PAUSE_MS_MAX = 10000,
     KEPT_MS = 8000,
 };
@@ -67,12 +70,14 @@ static bool is_election_over(const struct lab *lab, uint64_t term)
 static bool awaits_small_node(struct sim_distances *distances, const struct lab *lab, uint64_t term)
 {
     uint64_t applied_sum = 0;
+    uint64_t entries = 0;
     for (uint32_t i = 0; i < lab->nodes_count; i++) {
         struct replica_status status = {0};
         if (lab->nodes[i].replica != NULL) {
             replica_get_status(lab->nodes[i].replica, &status);
         }
         applied_sum += status.applied_index;
+        entries = max_u64(entries, status.raft.last_index);
     }
     if (applied_sum > distances->applied_sum) {
         distances->applied_sum = applied_sum;
@@ -80,7 +85,8 @@ static bool awaits_small_node(struct sim_distances *distances, const struct lab 
     }
     return distances->has_crashed_leader && lab->options.snapshot.node_bytes != 0 &&
            is_election_over(lab, term) &&
-           lab->now_ms <= distances->advanced_ms + SMALL_NODE_PAUSE_MS_MAX;
+           lab->now_ms <= distances->advanced_ms + SMALL_NODE_PAUSE_MS_MAX &&
+           lab->now_ms <= distances->since_ms + SMALL_NODE_MS_MAX + entries * SMALL_NODE_ENTRY_MS;
 }
 
 bool sim_distances_act(struct sim_distances *distances, struct lab *lab)

@@ -129,9 +129,13 @@ uint64_t sim_route_late_ms(const struct sim *sim, const struct lab_client *clien
     /* The timeout of a write restarts whenever the backlog before it advances. The node's own
      * record of that counts only as far as the simulator has seen it apply entries. */
     const uint64_t since_ms = lab_node_ms(node) - lab_by_clock_of(node, sim->lab.now_ms - taken_ms);
-    return lab_excuse_delay(EXCUSE_BACKLOG, late_ms,
-                            min_u64(minus_u64(node->replica->batches.backlog_ms, since_ms),
-                                    lab_by_clock_of(node, minus_u64(node->applied_ms, taken_ms))));
+    late_ms =
+        lab_excuse_delay(EXCUSE_BACKLOG, late_ms,
+                         min_u64(minus_u64(node->replica->batches.backlog_ms, since_ms),
+                                 lab_by_clock_of(node, minus_u64(node->applied_ms, taken_ms))));
+    /* The timeout of a read restarts when its value arrives (docs/memory.md). */
+    return lab_excuse_delay(EXCUSE_COLD_VALUE, late_ms,
+                            min_u64(minus_u64(client->loaded_ms, since_ms), timeout_ms));
 }
 
 bool sim_route_is_running(const struct lab_client *client)
