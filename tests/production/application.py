@@ -34,7 +34,9 @@ for number in itertools.count():
         client = client if client and number % 20 else connect()
         client.rpush(f"{kind}:{number % 8}", number)
         print(number, flush=True)
-    except (redis.RedisError, redis.exceptions.RedisClusterException, OSError, AttributeError) as error:
-        print(repr(error), flush=True)  # The cluster client of redis-py 4.3 raises AttributeError after it has lost a node.
+    except (redis.RedisError, redis.exceptions.RedisClusterException, OSError, AttributeError, IndexError) as error:
+        # The cluster client of redis-py 4.3 raises AttributeError after it has lost a node. It raises IndexError
+        # if all leaders change at once, because it keeps the former roles of the nodes.
+        print(repr(error), flush=True)
         client = None
     time.sleep(0.05)
