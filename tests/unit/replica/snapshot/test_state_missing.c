@@ -191,14 +191,11 @@ UNIT_TEST(replica_state_missing, the_last_voter_with_a_state_keeps_its_vote)
     (void)lab_client_hear(&client, 1000);
     const char *demote = leader->number == 0 ? "QUORUM DEMOTE node-1" : "QUORUM DEMOTE node-2";
     const char *remove = leader->number == 0 ? "QUORUM REMOVE node-1" : "QUORUM REMOVE node-2";
-                     leader == lab_leader(&lab));
-                     CU_ASSERT_TRUE(
-                         unit_begins(lab_client_ask(&client, demote, 100), "-NOQUORUM "));
-                     CU_ASSERT_TRUE(
-                         unit_begins(lab_client_ask(&client, remove, 100), "-NOQUORUM "));
-                     follower->is_state_missing = false;
-                     CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 10000));
-                     lab_run_for(&lab, 20);
-                     CU_ASSERT_TRUE(unit_begins(lab_client_ask(&client, demote, 100), ":"));
-                     snapshot_lab_close_with(&lab, &client);
+    CU_ASSERT_TRUE(unit_begins(lab_client_ask(&client, demote, 100), "-NOQUORUM "));
+    CU_ASSERT_TRUE(unit_begins(lab_client_ask(&client, remove, 100), "-NOQUORUM "));
+    follower->is_state_missing = false;
+    CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 10000));
+    lab_run_for(&lab, 20);
+    CU_ASSERT_TRUE(unit_begins(lab_client_ask(&client, demote, 100), ":"));
+    snapshot_lab_close_with(&lab, &client);
 }
