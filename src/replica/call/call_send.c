@@ -254,6 +254,10 @@ static void put_call(struct replica *replica, struct call_link *link, struct buf
     struct open_call *open =
         LIST_MEMBER(list_pop_front(is_held ? &link->held : &link->urgent), struct open_call, link);
     if (is_held) {
+        /* Answers from before an idle moment are no sign of a backlog. */
+        if (link->unanswered_bytes == 0 && open->queued_ms == replica->now_ms) {
+            link->answered_bytes = 0;
+        }
         open->window_bytes = buf_size(&open->bytes);
         link->unanswered_bytes += open->window_bytes;
     }

@@ -7,6 +7,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "lib/unit.h"
+#include "replica/call/call_link.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
@@ -175,5 +176,17 @@ UNIT_TEST(forward_deadlines, a_decision_gets_further_time_after_slow_locks)
     forward_lab_heal();
     run_until(125);
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 0), ":2\r\n");
+    close_lab();
+}
+
+UNIT_TEST(forward_deadlines, answers_from_before_an_idle_time_are_no_progress)
+{
+    open_lab();
+    shard_lab_expect(1, "SETRANGE b 99999 x", ":100000");
+    lab_client_say(&clients[0], "GET b");
+    shard_lab_run(200);
+    CU_ASSERT(unit_begins(lab_client_hear(&clients[0], 0), "$100000"));
+    shard_lab_expect(1, "STRLEN b", ":100000");
+    CU_ASSERT(shard_lab_leader(1)->replica->calls->links[0]->answered_bytes < 1000);
     close_lab();
 }
