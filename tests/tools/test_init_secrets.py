@@ -159,7 +159,8 @@ def test_a_restored_node_starts_with_the_given_passwords(sh, new_cluster, place,
     restore = f"quorumctl restore backup {node.data} --id {node.name} --shard {place} --passwords passwords"
     sh(f"quorumctl backup backup -p {cluster.running().port} --user default -a old")
     assert "cannot read" in sh(restore, 4)
-    sh(rf"printf 'app new second\nopen new\ndefault new\ngone new\n' >passwords; {restore}")
+    output = sh(rf"printf 'app new second\nopen new\ndefault new\ngone new\n' >passwords; {restore}")
+    assert re.findall(r"warning: the restored data has no user (\w+)", output) == ["gone"]
     node.start()
     cli = f"redis-cli -p {node.port}"
     rules = wait_until("the node responds", lambda: sh(f"{cli} -e --user other --pass old ACL LIST"), AssertionError)
@@ -168,6 +169,28 @@ def test_a_restored_node_starts_with_the_given_passwords(sh, new_cluster, place,
                 for user in ("app", "open", "default")}
     assert accepted == {"app": ["new", "second"], "open": ["new"], "default": [] if admin == "nopass" else ["new"]}
     assert "user gone" not in rules
+
+
+@pytest.mark.one_topology(1, "the backup of several shards is rewritten in any case")
+@pytest.mark.parametrize("options", [[], ["--maxmemory=64mb", "--maxdata=1gb"]], ids=["rows", "packed"])
+def test_passwords_change_nothing_else_in_a_restore(sh, new_cluster, options):
+    cluster = new_cluster(1, [*PATIENT, *options])
+    old = cluster.running()
+    # These users are too long for their rows, and the parts of the list are stored after them.
+    for user, patterns in (("app", 3000), ("monitor", 30)):
+        old.ask("ACL", "SETUSER", user, "on", ">old", *(f"~key:{i}" for i in range(patterns)))
+    old.ask("SET", "text", "t" * 10000)
+    old.ask("RPUSH", "list", *(f"{i:0100}" for i in range(5000)))
+    [node] = cluster.prepare(1, joins=False)
+    sh(rf"quorumctl backup backup -p {old.port}; printf 'default new\napp new\nmonitor new\n' >passwords")
+    restore = f"quorumctl restore backup {node.data} --id {node.name}"
+    plain, changed = (re.sub(r"new cluster \w+", "", sh(command)) for command in (f"{restore}; rm -r {node.data}", f"{restore} --passwords passwords"))
+    assert changed == plain and "data as of index" in plain and "Old cluster" in plain
+    assert (b"TABLE chunks" in (sh.place / "backup").read_bytes()) == bool(options)
+    node.start()
+    wait_until("the node has the data", lambda: sh(f"redis-cli -p {node.port} STRLEN text") == "10000\n", AssertionError)
+    assert node.ask("LRANGE", "list", 0, -1) == old.ask("LRANGE", "list", 0, -1)
+    assert sh(f"for user in app monitor; do redis-cli -p {node.port} AUTH $user new; done") == "OK\nOK\n"
 
 
 @only_files

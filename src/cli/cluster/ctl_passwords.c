@@ -7,11 +7,13 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "cli/ctl_clock.h"
 #include "cli/ctl_options.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_settings.h"
 #include "command/acl/acl_user.h"
+#include "storage/state/state_db.h"
 
 enum { PASSWORDS_MAX = 2, ANSWER_SECONDS = 30, WAIT_MS = 30 * 1000, POLL_US = 100 * 1000 };
 
@@ -83,10 +85,13 @@ static const struct ctl_account *find_account(const struct ctl_passwords *passwo
     return NULL;
 }
 
-void ctl_passwords_rewrite(const struct ctl_passwords *passwords, struct slice user,
-                           struct slice rules, struct buf *out)
+/* A user's row has a u64, and then its rules. */
+static void rewrite_user(const void *context, struct slice value, struct buf *out)
 {
-    const struct ctl_account *account = find_account(passwords, user);
+    const struct ctl_account *account = context;
+    const size_t head = min_u64(value.size, sizeof(uint64_t));
+    struct slice rules = slice_of(value.bytes + head, value.size - head);
+    buf_append(out, value.bytes, head);
     const char *separator = "";
     for (struct slice word; account != NULL && (word = slice_take_word(&rules)).size > 0;) {
         const bool is_nopass = slice_equals(word, SLICE_LITERAL("nopass"));
@@ -103,6 +108,28 @@ void ctl_passwords_rewrite(const struct ctl_passwords *passwords, struct slice u
     for (uint32_t i = 0; account != NULL && i < account->count; i++) {
         buf_append_format(out, " %s", account->rules[i]);
     }
+}
+
+enum result ctl_passwords_store(const struct ctl_passwords *passwords, const char *path)
+{
+    enum result result = RESULT_OK;
+    for (uint32_t i = 0; i < passwords->count && result == RESULT_OK; i++) {
+        const struct ctl_account *account = &passwords->accounts[i];
+        struct buf key = {0};
+        buf_append_format(&key, "u%s", account->name);
+        result = state_db_edit_library(path, buf_slice(&key), rewrite_user, account);
+        buf_deinit(&key);
+        /* The default user has no row until ACL SETUSER changes it. */
+        if (result == RESULT_NOT_FOUND && strcmp(account->name, "default") != 0) {
+            (void)fprintf(stderr,
+                          "quorumctl: warning: the restored data has no user %s, so its password "
+                          "was not set. Check the name in the --passwords file, or create the user "
+                          "with ACL SETUSER\n",
+                          account->name);
+        }
+        result = result == RESULT_NOT_FOUND ? RESULT_OK : result;
+    }
+    return result;
 }
 
 /* The profile already has the administrator's new password, which the cluster may lack. */

@@ -6,7 +6,7 @@
 #ifndef QUORUM_CLI_CLUSTER_CTL_PASSWORDS_H
 #define QUORUM_CLI_CLUSTER_CTL_PASSWORDS_H
 
-#include "base/buf.h"
+#include "base/result.h"
 #include "cli/ctl.h"
 
 struct ctl_passwords {
@@ -18,9 +18,8 @@ struct ctl_passwords {
 enum ctl_exit ctl_passwords_read(const char *path, struct ctl_passwords *out);
 void ctl_passwords_release(struct ctl_passwords *passwords);
 
-/* Appends a user's stored rules, with the passwords of the file in place of its own. */
-void ctl_passwords_rewrite(const struct ctl_passwords *passwords, struct slice user,
-                           struct slice rules, struct buf *out);
+/* Changes the users in a state file that is being restored, and warns of those that it lacks. */
+MUST_CHECK enum result ctl_passwords_store(const struct ctl_passwords *passwords, const char *path);
 
 /* Changes one user of a running cluster. Failures are printed. */
 enum ctl_exit ctl_passwords_apply(const struct ctl_target *target, const char *path,

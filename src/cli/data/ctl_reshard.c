@@ -47,7 +47,6 @@ struct source {
 
 struct resharding {
     struct ctl_parts *parts;
-    const struct ctl_passwords *passwords;
     struct state_meta meta;
     struct state_db out;
     struct buf value; /* of the row that is being rewritten */
@@ -229,16 +228,12 @@ static bool is_user(const struct state_row *row)
            row->value.size >= sizeof(uint64_t);
 }
 
-/* Shards other than 0 mark a user as a copy, as replica/shard/definitions_apply.c does. Otherwise
- * the user's next change would look like a new user, and end its logins. */
-static void put_user(const struct resharding *resharding, const struct state_row *row,
-                     struct buf *out)
+/* As replica/shard/definitions_apply.c marks it. Otherwise the user's next change would look like
+ * a new user, and end its logins. */
+static void put_copied_user(struct slice value, struct buf *out)
 {
-    const struct slice value = row->value;
-    bytes_put_u64(out, bytes_read_u64(value.bytes) | (uint64_t)!resharding->is_first_shard << 63);
-    ctl_passwords_rewrite(resharding->passwords, slice_of(row->key.bytes + 1, row->key.size - 1),
-                          slice_of(value.bytes + sizeof(uint64_t), value.size - sizeof(uint64_t)),
-                          out);
+    bytes_put_u64(out, bytes_read_u64(value.bytes) | UINT64_C(1) << 63);
+    buf_append(out, value.bytes + sizeof(uint64_t), value.size - sizeof(uint64_t));
 }
 
 static enum result add_key(struct resharding *resharding, struct source *source)
@@ -254,8 +249,8 @@ static enum result add_key(struct resharding *resharding, struct source *source)
     } else if (row.type == STATE_ROW_HASH && source->shift_ms != 0) {
         is_sound = reshard_shift_fields(&row, source->shift_ms, &resharding->value);
         row.value = buf_slice(&resharding->value);
-    } else if (is_user(&row)) {
-        put_user(resharding, &row, &resharding->value);
+    } else if (is_user(&row) && !resharding->is_first_shard) {
+        put_copied_user(row.value, &resharding->value);
         row.value = buf_slice(&resharding->value);
     } else if (restore_memory_scale(&row, resharding->parts->count, resharding->new_count,
                                     &resharding->value)) {
@@ -462,13 +457,11 @@ static enum result write_rows(struct resharding *resharding, struct reshard_plac
     return result;
 }
 
-enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place place,
-                              const struct ctl_passwords *passwords, const char *path)
+enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place place, const char *path)
 {
     static const struct state_store_options owner = {.node_name = "backup"};
     struct resharding *resharding = mem_alloc_zeroed(1, sizeof(*resharding));
     resharding->parts = parts;
-    resharding->passwords = passwords;
     resharding->new_count = place.count;
     resharding->is_first_shard = place.shard == SHARD_FIRST;
     resharding->base = (uint32_t)__builtin_ctzll(~parts->point.skipped);

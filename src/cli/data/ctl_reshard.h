@@ -13,7 +13,6 @@
 #ifndef QUORUM_CLI_DATA_CTL_RESHARD_H
 #define QUORUM_CLI_DATA_CTL_RESHARD_H
 
-#include "cli/cluster/ctl_passwords.h"
 #include "cli/data/ctl_parts.h"
 #include "cli/data/reshard_values.h"
 
@@ -24,6 +23,6 @@ struct shard_id ctl_reshard_cluster(const struct ctl_parts *parts, uint32_t coun
 /* Writes a state file. With a count of 1, it is that of an unsharded cluster. A failure is reported
  * on standard error, and the caller removes the file. */
 MUST_CHECK enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place place,
-                                         const struct ctl_passwords *passwords, const char *path);
+                                         const char *path);
 
 #endif

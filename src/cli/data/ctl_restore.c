@@ -8,6 +8,7 @@
 #include "base/node_id.h"
 #include "cli/archive/archive_downloads.h"
 #include "cli/archive/archive_progress.h"
+#include "cli/cluster/ctl_passwords.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
@@ -134,21 +135,25 @@ struct reshard {
     struct ctl_parts *parts; /* NULL: a single state, which is opened when the directory exists */
 };
 
-static enum result write_resharded(void *context, const char *path)
+static enum result write_rows(struct reshard *reshard, const char *path)
 {
-    struct reshard *reshard = context;
     if (reshard->parts != NULL) {
-        return ctl_reshard_write(reshard->parts, reshard->place, &reshard->passwords, path);
+        return ctl_reshard_write(reshard->parts, reshard->place, path);
     }
     char whole[PATH_MAX + 8]; /* The backup may be a delta. */
     (void)snprintf(whole, sizeof(whole), "%s.whole", path);
     enum result result = backup_file_copy(reshard->backup, whole);
     result = result == RESULT_OK ? ctl_parts_open(whole, &reshard->parts) : result;
-    result = result == RESULT_OK
-                 ? ctl_reshard_write(reshard->parts, reshard->place, &reshard->passwords, path)
-                 : result;
+    result = result == RESULT_OK ? ctl_reshard_write(reshard->parts, reshard->place, path) : result;
     (void)unlink(whole);
     return result;
+}
+
+static enum result write_resharded(void *context, const char *path)
+{
+    struct reshard *reshard = context;
+    const enum result result = write_rows(reshard, path);
+    return result == RESULT_OK ? ctl_passwords_store(&reshard->passwords, path) : result;
 }
 
 static void put_other_shards(const struct offline_restore *restore, struct reshard_place place,
@@ -226,9 +231,18 @@ static enum ctl_exit restore_resharded(const struct ctl_options *options, const 
 
 /* ---- The command ---- */
 
-static enum result move_state(void *context, const char *path)
+struct whole_state {
+    const struct source *source;
+    const struct ctl_passwords *passwords;
+};
+
+static enum result write_whole(void *context, const char *path)
 {
-    return state_file_put_in_place(((const struct offline_restore *)context)->state_path, path);
+    const struct whole_state *whole = context;
+    const struct source *source = whole->source;
+    const enum result result = source->is_replayed ? state_file_put_in_place(source->path, path)
+                                                   : backup_file_copy(source->path, path);
+    return result == RESULT_OK ? ctl_passwords_store(whole->passwords, path) : result;
 }
 
 /* Every row is verified when it is resharded, and in the finished file. A user's backup is also
@@ -249,29 +263,26 @@ static enum ctl_exit restore(const struct ctl_options *options, const struct sou
                              const char *from, struct reshard reshard)
 {
     const char *state_path = source->path;
-    const bool is_rewritten = reshard.place.count > 1 || reshard.passwords.count > 0;
     reshard.backup = state_path;
     struct offline_restore restore;
     struct state_meta meta = {0};
     struct backup_time time = {.index = 0};
     bool is_sharded = backup_set_is_at(state_path);
-    enum result result = source->is_replayed && (is_sharded || is_rewritten)
+    enum result result = source->is_replayed && (is_sharded || reshard.place.count > 1)
                              ? ctl_parts_open_replayed(state_path, source->point, &reshard.parts)
                          : is_sharded ? ctl_parts_open(state_path, &reshard.parts)
                                       : check_single(source, &time, &is_sharded);
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
     }
-    if (is_sharded || is_rewritten) {
+    if (is_sharded || reshard.place.count > 1) {
         return restore_resharded(options, from, &reshard);
     }
     if (!prepare(options, state_path, &restore)) {
         return CTL_FAILED;
     }
-    if (source->is_replayed) {
-        restore.write_state = move_state;
-        restore.context = &restore;
-    }
+    restore.write_state = write_whole;
+    restore.context = &(struct whole_state){source, &reshard.passwords};
     result = offline_restore(&restore, &meta);
     if (result == RESULT_OK) {
         print_done(&restore, from, &meta, time.time_ms);

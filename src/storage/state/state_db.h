@@ -249,6 +249,16 @@ MUST_CHECK enum result state_db_load(struct state_db *db, state_db_on_row *on_ro
 MUST_CHECK enum result state_db_load_library(struct state_db *db, uint8_t letter,
                                              state_db_on_row *on_row, void *context);
 
+/* ---- state_db_edit.c ---- */
+
+typedef void state_db_editor(const void *context, struct slice value, struct buf *new_value);
+
+/* Changes the value of a library row in a base that does not have its final name yet, without space
+ * for a copy. RESULT_NOT_FOUND, not logged: there is no such row. After any other failure, the
+ * caller removes the file. */
+MUST_CHECK enum result state_db_edit_library(const char *path, struct slice key,
+                                             state_db_editor *edit, const void *context);
+
 /* ---- state_chunks.c ---- */
 
 /* Adds a value, which starts at db->packed_bytes. state_chunks_flush writes the last chunk. */
