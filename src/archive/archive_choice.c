@@ -6,7 +6,6 @@
 
 #include "archive/archive_log.h"
 #include "archive/archive_moment.h"
-#include "archive/archive_ranges.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "wire/entry_payload.h"
@@ -240,34 +239,6 @@ static bool prefer_backup(struct choosing *choosing, struct archive_moment *mome
     return is_listed;
 }
 
-/* Refuses a time only if quorumctl times flags it or does not list it. The log can reveal clock
- * errors that the marks do not, such as two steps that cancel out. Those only cause a warning. */
-static bool choose_listed(struct choosing *choosing, const struct archive_moment *moment)
-{
-    struct archive_choice *out = choosing->out;
-    struct archive *archive = moment->archive;
-    if (!archive_ranges_look_up(archive, moment->until_ms, &out->chosen.point)) {
-        return false;
-    }
-    if (out->chosen.point.number == 0) {
-        return refuse_time(moment) || explain_leader_clock(moment);
-    }
-    const bool has_entry =
-        moment->first_index != 0 && moment->first_number == out->chosen.point.number;
-    choosing->after.number = 0;
-    if (!timed_point_read(archive, &out->chosen) ||
-        (has_entry && !refine(choosing, moment->first_index))) {
-        return false;
-    }
-    out->is_inexact = true;
-    archive_print(archive, ARCHIVE_WARNINGS,
-                  "quorumctl: warning: a clock may have been wrong around %s, so the data of "
-                  "--until %s may lack "
-                  "writes that are dated earlier. Check them with quorumctl log\n",
-                  TIME(moment->until_ms), archive_point_name(&out->chosen, moment->newest).text);
-    return true;
-}
-
 static bool choose_time(struct choosing *choosing, struct archive_moment *moment)
 {
     struct archive_choice *out = choosing->out;
@@ -299,7 +270,7 @@ static bool choose_time(struct choosing *choosing, struct archive_moment *moment
                       archive_point_name(&moment->complete, moment->newest).text);
     }
     return moment->is_covered ? moment->index == 0 || refine(choosing, moment->index)
-                              : choose_listed(choosing, moment);
+                              : refuse_time(moment) || explain_leader_clock(moment);
 }
 
 /* ---- By index ---- */
@@ -354,15 +325,19 @@ static bool search_index(struct choosing *choosing, uint64_t index, uint64_t mar
 
 /* Points leave out a shard without slots while it is absent, which misleads search_index. If that
  * has ended beside a point without the group, this reads the points in order. Later damage does not
- * prevent the restore of a point that has the group. */
+ * prevent the restore of a point that has the group.
+ *
+ * Shard 0 needs this too: an overtaken archiver's last batch may reuse an older part than the
+ * points before it have. */
 static bool search_past_absences(struct choosing *choosing, uint64_t index)
 {
     const struct archive_group *group = &choosing->group;
     const struct archive_point *found = &choosing->out->chosen.point;
     const bool has_group = archive_point_group_part(found, group) != NULL;
-    if (group->number == SHARD_FIRST ||
-        (has_group && (choosing->after.number == 0 ||
-                       archive_point_group_part(&choosing->after, group) != NULL))) {
+    const bool is_first = group->number == SHARD_FIRST;
+    if (is_first ? !has_group || found->parts[0].mark.basis == 0 || found->parts[0].cut >= index
+                 : has_group && (choosing->after.number == 0 ||
+                                 archive_point_group_part(&choosing->after, group) != NULL)) {
         return true;
     }
     struct archive_points points;
@@ -375,7 +350,9 @@ static bool search_past_absences(struct choosing *choosing, uint64_t index)
         if (is_own ? part->cut > index : part != NULL && key_ms != 0) {
             break;
         }
-        key_ms = is_own ? points.current.time_ms : key_ms;
+        const bool is_useful = !is_first || (points.current.time_ms > found->time_ms &&
+                                             !archive_point_reuses_first(&points.current));
+        key_ms = is_own && is_useful ? points.current.time_ms : key_ms;
     }
     archive_points_close(&points);
     if (points.has_failed) {

@@ -1,7 +1,7 @@
 /* archive_choice.h -- what --until selects in an archive.
  *
  * A time is refused if it is in a gap, before the first point, or over five seconds after the last
- * one. A time that archive_ranges.h lists as restorable, and does not flag, is always accepted.
+ * one. It is also refused if the marks or the log show that it is ambiguous.
  *
  * SHARD:INDEX selects the newest point that has nothing after that entry. For a shard that was
  * replaced or recovered since, the ID of its Raft group takes the place of SHARD. 0:INDEX never
@@ -20,7 +20,6 @@ struct archive_choice {
     /* With one shard, the cut may have been moved past the mark. Its checksum is then 0. */
     struct timed_point chosen;
     int64_t until_ms;                 /* 0: it was not chosen by a time */
-    bool is_inexact;                  /* the log dates its writes differently than the marks do */
     struct archive_text until;        /* selects the same data, also after the archive has grown */
     struct archive_overhang overhang; /* only if the newest point was asked for */
 };

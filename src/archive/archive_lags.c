@@ -1,6 +1,7 @@
 /* archive_lags.c -- see archive_lags.h. */
 #include "archive/archive_lags.h"
 
+#include "archive/archive_log.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 
@@ -14,10 +15,25 @@ static int64_t later_of(int64_t a_ms, int64_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
-static void widen(struct time_range *range, int64_t from_ms, int64_t to_ms)
+static bool is_empty(struct time_range range)
 {
-    *range =
-        (struct time_range){earlier_of(range->from_ms, from_ms), later_of(range->to_ms, to_ms)};
+    return range.from_ms >= range.to_ms;
+}
+
+static void widen(struct time_range *range, struct time_range other)
+{
+    if (is_empty(*range)) {
+        *range = other;
+    } else if (!is_empty(other)) {
+        range->from_ms = earlier_of(range->from_ms, other.from_ms);
+        range->to_ms = later_of(range->to_ms, other.to_ms);
+    }
+}
+
+static void append_range(struct archive_lags *lags, struct lag_range range)
+{
+    lags->ranges = mem_grow(lags->ranges, lags->count, &lags->capacity, sizeof(*lags->ranges));
+    lags->ranges[lags->count++] = range;
 }
 
 static void add_range(struct archive_lags *lags, uint64_t number, int64_t from_ms, int64_t to_ms)
@@ -29,12 +45,11 @@ static void add_range(struct archive_lags *lags, uint64_t number, int64_t from_m
         struct time_range *times = &lags->ranges[i].times;
         if (lags->ranges[i].number == number && from_ms <= times->to_ms &&
             times->from_ms <= to_ms) {
-            widen(times, from_ms, to_ms);
+            widen(times, (struct time_range){from_ms, to_ms});
             return;
         }
     }
-    lags->ranges = mem_grow(lags->ranges, lags->count, &lags->capacity, sizeof(*lags->ranges));
-    lags->ranges[lags->count++] = (struct lag_range){{from_ms, to_ms}, number};
+    append_range(lags, (struct lag_range){{from_ms, to_ms}, number, false});
 }
 
 /* Returns the end of the time range that selects the leg's first point. */
@@ -59,41 +74,53 @@ static void add_repeats(struct archive_lags *lags, struct shard_lag *lag,
               earlier_of(log_time_now(next), lag->repeats_to_ms));
 }
 
-static void take_shard(struct archive_lags *lags, const struct archive_leg *leg,
-                       const struct timed_point *point, uint32_t at,
-                       const struct timed_point *later)
+/* A short lag does not count if the shard's next mark shows that it has caught up. */
+static void end_lag(struct archive_lags *lags, struct shard_lag *lag, bool has_caught_up)
 {
-    const struct archive_group *group = &point->point.parts[at].group;
-    const struct archive_part *part =
-        later == NULL || !later->has_marks ? NULL : archive_point_group_part(&later->point, group);
-    const uint32_t next = part == NULL ? 0 : (uint32_t)(part - later->point.parts);
-    const bool was_late = timed_point_is_late(point, at);
-    const bool is_late = part != NULL && timed_point_is_late(later, next);
-    struct shard_lag *lag = &lags->shards[group->number];
-    if (part != NULL) {
-        add_repeats(lags, lag, leg, &point->marks[at], &later->marks[next]);
-    } else {
-        add_range(lags, lag->step_number, log_time_now(&point->marks[at]), lag->repeats_to_ms);
-    }
-    /* A mark that is on time after a clock step does not prove that the clock was right before. */
-    if (leg->step_ms != 0 && (was_late || is_late)) {
-        add_range(lags, UINT64_MAX, leg->from_ms, end_of(leg));
-    }
-    if (was_late && is_late && leg->step_ms == 0) {
-        lag->late = lag->legs == 0 ? (struct time_range){leg->from_ms, leg->to_ms} : lag->late;
-        widen(&lag->late, leg->from_ms, leg->to_ms);
-        /* A walk of the timeline may skip points, whose legs count too. */
-        lag->legs += 1 + minus_u64(later->point.previous, point->point.number);
-        return;
-    }
-    /* A short lag counts too, unless the shard's next mark shows that it has caught up. */
-    const bool has_caught_up = part != NULL && leg->step_ms == 0 && leg->to_ms >= leg->from_ms &&
-                               !(at == 0 && archive_point_reuses_first(&later->point));
-    if (lag->legs > (has_caught_up ? LAG_POINTS : 0)) {
-        widen(&lag->late, leg->from_ms, has_caught_up || later == NULL ? 0 : leg->to_ms);
+    if (!has_caught_up || lag->legs > LAG_POINTS) {
         add_range(lags, UINT64_MAX, lag->late.from_ms, lag->late.to_ms);
     }
+    lag->late = (struct time_range){0, 0};
     lag->legs = 0;
+}
+
+/* Covers each refusal of find_complete in archive_moment.c, with later as the complete point. */
+static void add_lags(struct archive_lags *lags, const struct archive_leg *leg,
+                     const struct timed_point *point, const struct timed_point *later)
+{
+    const struct time_range times = {leg->from_ms, end_of(leg)};
+    const uint64_t punctual = timed_point_punctual_shards(later);
+    /* A reused part does not show how far the log of shard 0 has come. */
+    const int64_t passed_ms = archive_point_reuses_first(&later->point) ? 0 : later->earliest_ms;
+    widen(&lags->open, times);
+    lags->stepped = leg->step_ms != 0 ? lags->open : lags->stepped;
+    for (uint32_t at = 0; at < point->point.count; at++) {
+        const uint32_t shard = point->point.parts[at].group.number;
+        if (timed_point_is_late(point, at)) {
+            widen(&lags->shards[shard].open, times);
+        }
+        if ((punctual >> shard & 1) == 0) {
+            add_range(lags, UINT64_MAX, lags->stepped.from_ms, lags->stepped.to_ms);
+        }
+    }
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        struct shard_lag *lag = &lags->shards[shard];
+        if (leg->step_ms != 0) {
+            /* A punctual mark after a step does not prove that the clock was right before. */
+            widen(&lag->late, lag->open);
+            end_lag(lags, lag, false);
+        } else if ((punctual >> shard & 1) != 0) {
+            end_lag(lags, lag, true);
+        } else {
+            widen(&lag->late, lag->open);
+            /* A walk of the timeline may skip points, whose marks count too. */
+            lag->legs +=
+                is_empty(lag->late) ? 0 : 1 + minus_u64(later->point.previous, point->point.number);
+        }
+        lag->open.from_ms = later_of(lag->open.from_ms, passed_ms);
+    }
+    lags->open.from_ms = later_of(lags->open.from_ms, passed_ms);
+    lags->stepped.from_ms = later_of(lags->stepped.from_ms, passed_ms);
 }
 
 void archive_lags_take(struct archive_lags *lags, const struct timed_point *point,
@@ -101,6 +128,122 @@ void archive_lags_take(struct archive_lags *lags, const struct timed_point *poin
 {
     const struct archive_leg leg = archive_leg_of(point, later);
     for (uint32_t at = 0; point->has_marks && at < point->point.count; at++) {
-        take_shard(lags, &leg, point, at, later);
+        const struct archive_group *group = &point->point.parts[at].group;
+        const struct archive_part *part = later == NULL || !later->has_marks
+                                              ? NULL
+                                              : archive_point_group_part(&later->point, group);
+        struct shard_lag *lag = &lags->shards[group->number];
+        if (lag->last.end == 0 || !shard_id_equals(&lag->last.group.id, &group->id)) {
+            lag->first_cut = point->point.parts[at].cut;
+        }
+        lag->last = point->point.parts[at];
+        if (part != NULL) {
+            add_repeats(lags, lag, &leg, &point->marks[at],
+                        &later->marks[part - later->point.parts]);
+        } else {
+            add_range(lags, lag->step_number, log_time_now(&point->marks[at]), lag->repeats_to_ms);
+        }
     }
+    lags->has_shards |= point->point.count > 1;
+    if (later != NULL) {
+        add_lags(lags, &leg, point, later);
+    }
+    for (uint32_t shard = 0; later == NULL && shard < LIMIT_SHARDS; shard++) {
+        end_lag(lags, &lags->shards[shard], false);
+    }
+}
+
+/* A step back may have come right after the shard's last write, which then has two times
+ * (cross_step in log_time.c). This reads ever longer pieces of the log before the step's index,
+ * until it finds that write. */
+static bool add_last_write(struct archive_lags *lags, const struct shard_lag *lag,
+                           const struct archive_log *at_step, const struct log_time *stepped,
+                           int64_t step_ms)
+{
+    struct archive *archive = at_step->cursor.tree.archive;
+    const uint64_t index = at_step->index;
+    for (uint64_t from = index, size = 64; from > lag->first_cut; size *= 4) {
+        struct archive_log log;
+        struct log_time time = {.is_known = false};
+        struct log_search search = {.last.index = index};
+        enum archive_log_step outcome = ARCHIVE_LOG_ENTRY;
+        from = max_u64(lag->first_cut, minus_u64(index, size));
+        archive_log_begin(&log, archive, &lag->last.group, from);
+        while (log.index + 1 < index && (outcome = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
+            (void)log_time_follow(&time, &log.current.entry);
+            log_search_take(&search, &time, &log.current.entry);
+        }
+        archive_log_close(&log);
+        if (outcome == ARCHIVE_LOG_FAILED) {
+            return archive_is_damaged(archive);
+        }
+        if (search.last.changed != 0) {
+            const int64_t time_ms = search.changed_stamp_ms - stepped->offset_ms;
+            add_range(lags, lag->step_number, time_ms,
+                      earlier_of(time_ms - step_ms, log_time_now(stepped)));
+            break;
+        }
+    }
+    return true;
+}
+
+static bool read_steps(struct archive_lags *lags, struct archive *archive,
+                       const struct archive_point *point, const struct archive_part *part,
+                       uint64_t number)
+{
+    struct shard_lag *lag = &lags->shards[part->group.number];
+    const struct archive_part *last = &lag->last;
+    const bool was_absent = archive_point_group_part(point, &part->group) == NULL;
+    bool is_read = true;
+    struct archive_log log;
+    struct log_time time = {.is_known = false};
+    enum archive_log_step outcome = ARCHIVE_LOG_ENTRY;
+    int64_t shown_ms =
+        was_absent ? 0 : log_time_step(last->mark.time.offset_ms, part->mark.time.offset_ms);
+    int64_t first_ms = 0; /* the first entry's stamp with its lead */
+    int64_t from_ms = log_time_now(&last->mark.time);
+    bool is_hidden = false;
+    archive_log_begin(&log, archive, &part->group, last->cut);
+    while (is_read && log.index <= part->cut &&
+           (outcome = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
+        const int64_t step_ms = log_time_follow(&time, &log.current.entry);
+        first_ms = first_ms == 0 ? time.stamp_ms + time.lead_ms : first_ms;
+        from_ms = earlier_of(from_ms, earlier_of(first_ms - time.offset_ms, log_time_now(&time)));
+        if (step_ms < 0) {
+            lag->step_number = number;
+            is_read = add_last_write(lags, lag, &log, &time, step_ms);
+        }
+        if (step_ms != 0) {
+            is_hidden |= log_time_step(step_ms, shown_ms) != 0;
+            shown_ms = 0;
+        }
+    }
+    archive_log_close(&log);
+    if (is_hidden) {
+        append_range(lags, (struct lag_range){{from_ms, lags->open.to_ms}, number, true});
+    }
+    return is_read && (outcome != ARCHIVE_LOG_FAILED || archive_is_damaged(archive));
+}
+
+bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
+                           const struct timed_point *point, const struct timed_point *later)
+{
+    const struct archive_leg leg = archive_leg_of(point, later);
+    bool is_read = true;
+    if (leg.span_ms > ARCHIVE_GAP_MS && later->point.previous == point->point.number) {
+        int64_t covered_ms;
+        is_read = archive_leg_find_cover(archive, point, later, &covered_ms) ||
+                  archive_is_damaged(archive);
+        /* After an election or a step, these times may select a later point. */
+        add_range(lags, leg.has_election || leg.step_ms != 0 ? leg.number : UINT64_MAX,
+                  leg.from_ms + later_of(covered_ms, 0) + 1, leg.from_ms + leg.span_ms);
+    }
+    for (uint32_t at = 0; leg.has_recorded_step && is_read && at < later->point.count; at++) {
+        const struct archive_part *part = &later->point.parts[at];
+        const struct archive_part *last = &lags->shards[part->group.number].last;
+        if (last->mark.time.is_known && shard_id_equals(&last->group.id, &part->group.id)) {
+            is_read = read_steps(lags, archive, &point->point, part, leg.number);
+        }
+    }
+    return is_read;
 }

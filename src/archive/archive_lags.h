@@ -1,7 +1,7 @@
 /* archive_lags.h -- finds the times whose restore may miss a write due to a shard's wrong clock.
  *
- * Only the log shows whether there was such a write (archive_moment.c). This code has only the
- * marks, so it assumes that every shard was writing all the time.
+ * Only the log shows whether there was such a write (archive_moment.c). This code assumes
+ * that every shard was writing all the time, and reads the log only around recorded clock steps.
  */
 #ifndef QUORUM_ARCHIVE_ARCHIVE_LAGS_H
 #define QUORUM_ARCHIVE_ARCHIVE_LAGS_H
@@ -17,20 +17,34 @@ struct time_range {
 struct archive_lags {
     struct lag_range {
         struct time_range times;
-        uint64_t number; /* a time counts only if it selects a point before this one */
-    } * ranges;          /* in any order */
+        uint64_t number;     /* a time counts only if it selects a point before this one */
+        bool is_hidden_step; /* no other range counts without shards */
+    } * ranges;              /* in any order */
     uint32_t count;
     uint32_t capacity;
+    bool has_shards; /* some point has several */
+    /* A time is open until every shard's mark has passed it, because the next point may be the
+     * first with all writes up to that time. */
+    struct time_range open;
+    struct time_range stepped; /* the open times whose points precede a clock step */
     struct shard_lag {
-        struct time_range late; /* the consecutive legs in which all its marks were late */
-        uint64_t legs;          /* the number of those legs */
-        int64_t repeats_to_ms;  /* the time reached before its clock was set back */
-        uint64_t step_number;   /* of the point after that step */
+        struct time_range open;   /* the open times at whose points its mark was late */
+        struct time_range late;   /* such times, for as long as its further marks are late */
+        uint64_t legs;            /* the number of those marks */
+        int64_t repeats_to_ms;    /* the time reached before its clock was set back */
+        uint64_t step_number;     /* of the point after that step */
+        struct archive_part last; /* in the last point that had the shard */
+        uint64_t first_cut;       /* of that Raft group */
     } shards[LIMIT_SHARDS];
 };
 
 /* Call this for each pair of successive points, oldest first. For the newest, later is NULL. */
 void archive_lags_take(struct archive_lags *lags, const struct timed_point *point,
                        const struct timed_point *later);
+/* Call this after each pair. It adds the gaps that a wrong clock has caused, and the steps that the
+ * marks hide, because they cancel out or because shard 0 had no slots. Damage is no failure. */
+MUST_CHECK bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
+                                      const struct timed_point *point,
+                                      const struct timed_point *later);
 
 #endif

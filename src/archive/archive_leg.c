@@ -1,6 +1,8 @@
 /* archive_leg.c -- see archive_leg.h. */
 #include "archive/archive_leg.h"
 
+#include "archive/archive_log.h"
+
 #define NEVER_MS (INT64_MAX / 2)
 
 struct archive_leg archive_leg_of(const struct timed_point *point, const struct timed_point *later)
@@ -13,6 +15,7 @@ struct archive_leg archive_leg_of(const struct timed_point *point, const struct 
         leg.number = later->point.number;
         leg.step_ms = timed_point_step(point, later);
         leg.has_election = timed_point_has_election(point, later);
+        leg.has_recorded_step = later->point.stepped_ms == later->point.time_ms;
         leg.is_one_log = point->point.count == 1;
         leg.is_skewed = timed_point_is_skewed(point, later);
     }
@@ -22,6 +25,37 @@ struct archive_leg archive_leg_of(const struct timed_point *point, const struct 
     /* The first point keeps its own time, even if the step came in the same millisecond. */
     leg.span_ms += leg.step_ms != 0 && leg.span_ms == 0;
     return leg;
+}
+
+/* The recorded gaps hold only where keys are times. Elsewhere, the marks show how long a change has
+ * waited for the later point. */
+bool archive_leg_find_cover(struct archive *archive, const struct timed_point *point,
+                            const struct timed_point *later, int64_t *covered_ms)
+{
+    const struct archive_point *before = &point->point;
+    const struct archive_point *after = &later->point;
+    *covered_ms = after->is_lost ? 0 : NEVER_MS;
+    if (after->is_lost || (before->count == 1 && after->count == 1)) {
+        return true;
+    }
+    if (before->clock_ms == before->time_ms && after->clock_ms == after->time_ms) {
+        *covered_ms = after->gap_ms == 0 ? NEVER_MS : after->gap_ms - before->time_ms;
+        return true;
+    }
+    const int64_t span_ms = archive_leg_of(point, later).span_ms;
+    int64_t wait_ms = span_ms;
+    /* The marks of shard 0 have other stamps in its log if it was down without slots. */
+    for (uint32_t i = before->parts[0].mark.basis != 0; i < before->count; i++) {
+        const struct archive_part *part = &before->parts[i];
+        struct log_time next;
+        if (!archive_log_find_mark(archive, &part->group, part->cut + 1, &next)) {
+            return false;
+        }
+        const int64_t ms = next.stamp_ms - point->marks[i].stamp_ms;
+        wait_ms = next.mark != 0 && ms < wait_ms ? ms : wait_ms;
+    }
+    *covered_ms = span_ms - wait_ms <= ARCHIVE_GAP_MS ? NEVER_MS : wait_ms;
+    return true;
 }
 
 static bool is_below(struct leg_search *search, int64_t time_ms)

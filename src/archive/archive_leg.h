@@ -23,12 +23,18 @@ struct archive_leg {
     int64_t step_ms;
     uint64_t number; /* of its last point */
     bool has_election;
-    bool is_one_log; /* a restore can end at any entry within it */
+    bool has_recorded_step; /* by the archiver, even if the marks do not show it */
+    bool is_one_log;        /* a restore can end at any entry within it */
     bool is_skewed;
 };
 
 /* If later is NULL, the leg follows the newest point, and has no end. */
 struct archive_leg archive_leg_of(const struct timed_point *point, const struct timed_point *later);
+
+/* Finds how long after a point the gap before the next one begins. Without a gap, that is far
+ * beyond the leg. This alone may read the log, after a clock was set back. */
+MUST_CHECK bool archive_leg_find_cover(struct archive *archive, const struct timed_point *point,
+                                       const struct timed_point *later, int64_t *covered_ms);
 
 /* The caller zeroes it, and sets until_ms. */
 struct leg_search {

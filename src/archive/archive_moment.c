@@ -85,12 +85,11 @@ static void visit(void *context, const struct timed_point *point, const struct t
 
 /* ---- Gaps ---- */
 
-/* The recorded gaps hold only where keys are times. Elsewhere, the marks show how long a change has
- * waited for the later point. */
 static bool check_cover(struct archive_moment *moment, const struct hit *hit)
 {
     const struct archive_point *before = &hit->before.point;
     const struct archive_point *after = &hit->after.point;
+    int64_t covered_ms;
     if (hit->elapsed_ms == 0 || after->number == 0) {
         moment->is_covered = hit->elapsed_ms <= ARCHIVE_GAP_MS;
         return true;
@@ -98,29 +97,10 @@ static bool check_cover(struct archive_moment *moment, const struct hit *hit)
     if (after->previous > before->number) {
         return archive_points_lack(moment->archive, before->clock_ms, after->clock_ms);
     }
-    if (after->is_lost || (before->count == 1 && after->count == 1)) {
-        moment->is_covered = !after->is_lost;
-        return true;
-    }
-    if (before->clock_ms == before->time_ms && after->clock_ms == after->time_ms) {
-        moment->is_covered =
-            after->gap_ms == 0 || hit->elapsed_ms <= after->gap_ms - before->time_ms;
-        return true;
-    }
-    const int64_t span_ms = archive_leg_of(&hit->before, &hit->after).span_ms;
-    int64_t wait_ms = span_ms;
-    /* The marks of shard 0 have other stamps in its log if it was down without slots. */
-    for (uint32_t i = before->parts[0].mark.basis != 0; i < before->count; i++) {
-        const struct archive_part *part = &before->parts[i];
-        struct log_time next;
-        if (!archive_log_find_mark(moment->archive, &part->group, part->cut + 1, &next)) {
-            return false;
-        }
-        const int64_t ms = next.stamp_ms - hit->before.marks[i].stamp_ms;
-        wait_ms = next.mark != 0 && ms < wait_ms ? ms : wait_ms;
-    }
-    moment->is_covered = hit->elapsed_ms <= wait_ms || span_ms - wait_ms <= ARCHIVE_GAP_MS;
-    return true;
+    const bool is_read =
+        archive_leg_find_cover(moment->archive, &hit->before, &hit->after, &covered_ms);
+    moment->is_covered = is_read && !after->is_lost && hit->elapsed_ms <= covered_ms;
+    return is_read;
 }
 
 /* ---- Between the points of one shard ---- */
@@ -266,18 +246,6 @@ static bool has_all(const struct archive_point *point, const struct omissions *o
     return has_all;
 }
 
-/* A bit for each shard whose mark shows that its clock is not behind the point's time. */
-static uint64_t punctual_shards(const struct timed_point *timed)
-{
-    uint64_t shards = 0;
-    for (uint32_t i = 0; i < timed->point.count; i++) {
-        if (!timed_point_is_late(timed, i)) {
-            shards |= UINT64_C(1) << timed->point.parts[i].group.number;
-        }
-    }
-    return shards;
-}
-
 /* Finds the first point with the omitted writes, and whether a wrong clock has kept them out of the
  * chosen one. Without a step in between, one punctual mark clears a shard's clock. */
 static bool find_complete(struct search *search, const struct omissions *omissions)
@@ -285,7 +253,7 @@ static bool find_complete(struct search *search, const struct omissions *omissio
     struct archive_moment *moment = search->moment;
     struct timed_point last = moment->before;
     struct archive_points points;
-    uint64_t lagging = omissions->shards & ~punctual_shards(&last);
+    uint64_t lagging = omissions->shards & ~timed_point_punctual_shards(&last);
     bool is_read = true;
     archive_points_begin(&points, moment->archive, last.point.time_ms + 1);
     for (int count = 0; is_read && count <= LAG_POINTS && (count == 0 || lagging != 0);) {
@@ -297,7 +265,7 @@ static bool find_complete(struct search *search, const struct omissions *omissio
         } else if (has_all(&points.current, omissions)) {
             struct timed_point next = {.point = points.current};
             is_read = timed_point_read(moment->archive, &next);
-            const uint64_t late = omissions->shards & ~punctual_shards(&next);
+            const uint64_t late = omissions->shards & ~timed_point_punctual_shards(&next);
             moment->complete = count++ == 0 ? next : moment->complete;
             if (timed_point_step(&last, &next) != 0) {
                 lagging |= count == 1 ? late : 0;
@@ -344,10 +312,6 @@ static bool resolve(struct search *search, const struct hit *hit)
     if (!check_cover(moment, hit) || (moment->is_covered && hit->before.point.count == 1 &&
                                       !(step_back(moment) && search_log(moment, &entries)))) {
         return false;
-    }
-    if (moment->first_index == 0) {
-        moment->first_index = entries.count > 0 ? entries.hits[0].index : entries.skip.index;
-        moment->first_number = moment->before.point.number;
     }
     for (uint32_t i = 0; i < entries.count; i++) {
         moment->index = entries.hits[i].index;

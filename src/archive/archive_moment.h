@@ -23,9 +23,6 @@ struct archive_moment {
     int64_t doubtful_offset_ms;
     const char *ambiguity; /* its cause, to follow the time in a sentence; or NULL */
     struct buf choices;    /* a line for each point that the time may mean */
-    /* With one shard: the last entry before the log first passes the time, and its point. */
-    uint64_t first_index;
-    uint64_t first_number;
 };
 
 MUST_CHECK bool archive_moment_find(struct archive_moment *moment);

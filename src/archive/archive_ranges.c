@@ -6,20 +6,9 @@
 #include "base/sort.h"
 
 #define TIME(unix_ms) archive_time_text(unix_ms).text
-#define PRINT(printing, ...)                                                                       \
-    ((printing)->query != NULL ? (void)0                                                           \
-                               : archive_print((printing)->archive, ARCHIVE_OUTPUT, __VA_ARGS__))
-
-/* The result of looking up one time in the listing. */
-struct query {
-    int64_t time_ms;
-    struct archive_point *point;
-    bool is_restorable;
-    bool is_flagged; /* as ambiguous or unchecked */
-};
+#define PRINT(printing, ...) archive_print((printing)->archive, ARCHIVE_OUTPUT, __VA_ARGS__)
 
 struct printing {
-    struct query *query; /* if it is not NULL, nothing is printed */
     const struct archive_ranges *ranges;
     struct archive *archive;
     struct time_range *listed;
@@ -44,12 +33,6 @@ static bool goes_on(const struct printing *printing, bool has_failed)
     return printing->ranges->goes_on(printing->ranges->context, has_failed);
 }
 
-static bool is_queried(const struct printing *printing, struct time_range range)
-{
-    const struct query *query = printing->query;
-    return query != NULL && range.from_ms <= query->time_ms && query->time_ms < range.to_ms;
-}
-
 /* The range reaches this far beyond its last point. */
 static void end_range(struct printing *printing, int64_t beyond_ms)
 {
@@ -72,9 +55,6 @@ static void end_range(struct printing *printing, int64_t beyond_ms)
                                 &printing->listed_capacity, sizeof(*printing->listed));
     printing->listed[printing->listed_count++] =
         (struct time_range){printing->first.clock_ms, printing->last.clock_ms + beyond_ms + 1};
-    if (is_queried(printing, printing->listed[printing->listed_count - 1])) {
-        printing->query->is_restorable = true;
-    }
     printing->first.number = 0;
 }
 
@@ -110,7 +90,8 @@ static void print_step(struct printing *printing, int64_t step_ms)
 static bool can_join(const struct archive_leg *leg, const struct archive_leg *next)
 {
     return leg->step_ms == 0 && next->step_ms == 0 && !leg->has_election && !next->has_election &&
-           leg->is_skewed == next->is_skewed && leg->to_ms == next->from_ms;
+           !leg->has_recorded_step && leg->is_skewed == next->is_skewed &&
+           leg->to_ms == next->from_ms;
 }
 
 static void add_leg(struct printing *printing, const struct timed_point *point,
@@ -120,6 +101,8 @@ static void add_leg(struct printing *printing, const struct timed_point *point,
     struct archive_leg *last =
         printing->count == 0 ? NULL : &printing->stretches[printing->count - 1];
     archive_lags_take(&printing->lags, point, later);
+    (void)goes_on(printing,
+                  !archive_lags_read_log(&printing->lags, printing->archive, point, later));
     if (last != NULL && can_join(last, &leg)) {
         last->to_ms = leg.to_ms;
         last->to_earliest_ms = leg.to_earliest_ms;
@@ -201,12 +184,16 @@ static const char *find_ambiguity(const struct printing *printing, const struct 
     if (!search->is_skewed && (search->count > 1 || search->repeats_in_leg)) {
         return "the clock showed these times more than once";
     }
+    const char *cause = NULL;
     for (uint32_t i = 0; i < printing->lags.count; i++) {
         const struct lag_range *lag = &printing->lags.ranges[i];
-        search->is_skewed |= number <= lag->number &&
-                             leg_search_is_within(search, lag->times.from_ms, lag->times.to_ms);
+        if (number <= lag->number &&
+            leg_search_is_within(search, lag->times.from_ms, lag->times.to_ms)) {
+            search->is_skewed |= !lag->is_hidden_step && printing->lags.has_shards;
+            cause = lag->is_hidden_step ? "the log has clock steps between two points" : cause;
+        }
     }
-    return search->is_skewed ? "the clocks of the shards differed" : NULL;
+    return search->is_skewed ? "the clocks of the shards differed" : cause;
 }
 
 static void print_ambiguities(const struct printing *printing, const struct archive_leg *end,
@@ -221,9 +208,6 @@ static void print_ambiguities(const struct printing *printing, const struct arch
         if (next != cause && cause != NULL) {
             PRINT(printing, "  ambiguous  %s to %s: %s; use --until SHARD:INDEX\n",
                   TIME(range.from_ms), TIME(time_ms - 1), cause);
-            if (is_queried(printing, (struct time_range){range.from_ms, time_ms})) {
-                printing->query->is_flagged = true;
-            }
         }
         range.from_ms = next != cause ? time_ms : range.from_ms;
         cause = next;
@@ -277,17 +261,11 @@ static void take_point(struct printing *printing, const struct archive_point *po
     }
     printing->first = printing->first.number == 0 ? *point : printing->first;
     printing->last = *point;
-    struct query *query = printing->query;
-    if (query != NULL && !query->is_restorable &&
-        (has_marks(point) ? archive_point_read_time(printing->archive, point) : point->time_ms) <=
-            query->time_ms) {
-        *query->point = *point;
-    }
 }
 
-static bool list_ranges(const struct archive_ranges *ranges, struct query *query)
+bool archive_ranges_print(const struct archive_ranges *ranges)
 {
-    struct printing printing = {.query = query, .ranges = ranges, .archive = ranges->archive};
+    struct printing printing = {.ranges = ranges, .archive = ranges->archive};
     const int64_t kept_from_ms = ranges->kept_from_ms;
     struct archive_points points;
     struct archive_point before = {.time_ms = kept_from_ms};
@@ -329,46 +307,10 @@ static bool list_ranges(const struct archive_ranges *ranges, struct query *query
               "one was set back, use --until SHARD:INDEX\n",
               TIME(printing.unchecked.from_ms), TIME(printing.unchecked.to_ms - 1));
     }
-    if (is_queried(&printing, printing.unchecked)) {
-        query->is_flagged = true;
-    }
     mem_free(printing.lags.ranges);
     mem_free(printing.stretches);
     mem_free(printing.listed);
     return printing.listed_count > 0;
-}
-
-bool archive_ranges_print(const struct archive_ranges *ranges)
-{
-    return list_ranges(ranges, NULL);
-}
-
-struct lookup {
-    const struct archive *archive;
-    bool has_failed;
-};
-
-static bool skips_damage(void *context, bool has_failed)
-{
-    struct lookup *lookup = context;
-    lookup->has_failed |= has_failed && !archive_is_damaged(lookup->archive);
-    return !lookup->has_failed;
-}
-
-bool archive_ranges_look_up(struct archive *archive, int64_t time_ms, struct archive_point *out)
-{
-    struct lookup lookup = {.archive = archive};
-    struct query query = {.time_ms = time_ms, .point = out};
-    struct archive_ranges ranges = {
-        .archive = archive, .goes_on = skips_damage, .context = &lookup};
-    out->number = 0;
-    if (!archive_ranges_find_bounds(&ranges)) {
-        return false;
-    }
-    (void)list_ranges(&ranges, &query);
-    ARCHIVE_HINT(archive, show_step, NULL);
-    out->number = query.is_restorable && !query.is_flagged ? out->number : 0;
-    return !lookup.has_failed;
 }
 
 bool archive_ranges_find_bounds(struct archive_ranges *ranges)

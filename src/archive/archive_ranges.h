@@ -23,9 +23,5 @@ struct archive_ranges {
 MUST_CHECK bool archive_ranges_find_bounds(struct archive_ranges *ranges);
 /* Returns whether any time is restorable. */
 bool archive_ranges_print(const struct archive_ranges *ranges);
-/* Computes the listing without printing it. If the time is restorable, and is neither ambiguous nor
- * unchecked, out is the newest point up to that time. Otherwise out->number is 0. */
-MUST_CHECK bool archive_ranges_look_up(struct archive *archive, int64_t time_ms,
-                                       struct archive_point *out);
 
 #endif

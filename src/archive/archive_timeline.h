@@ -38,6 +38,9 @@ static inline bool timed_point_is_late(const struct timed_point *timed, uint32_t
            timed->point.clock_ms - log_time_now(&timed->marks[at]) > LOG_TIME_STEP_MS;
 }
 
+/* Returns a bit for each shard that has a part whose mark is not late. */
+uint64_t timed_point_punctual_shards(const struct timed_point *timed);
+
 /* The largest step of any shard's clock between two points, or 0. */
 int64_t timed_point_step(const struct timed_point *point, const struct timed_point *later);
 /* Whether any shard has elected a leader between two points. */

@@ -10,11 +10,11 @@
 /* Either holds the marks of about 15 minutes. Those of shard 0 list all shards. */
 enum { QUEUE_BYTES = 112 << 10, FIRST_QUEUE_BYTES = 960 << 10 };
 
-/* In the queue, it is lead_ms and quiet_ms as varints, and then the entry as in wire/entry_run.h.
- */
+/* The queue has its first three fields as varints, and then the entry as in wire/entry_run.h. */
 struct queued_mark {
     uint64_t lead_ms;  /* how long before the mark the first commands after the previous one ran */
     uint64_t quiet_ms; /* how long before the mark the last commands ran */
+    uint64_t step_index; /* of the last clock step up to the mark */
     uint64_t index;
     uint64_t checksum;
     struct shard_mark mark;
@@ -123,6 +123,9 @@ bool track_scan(struct tracks *tracks, struct track *track, const struct raft_en
         return false;
     }
     track->scanned++;
+    if (log_time_follow(&track->clock, entry) != 0) {
+        track->step_index = entry->index;
+    }
     if (header.batches_count > 0) {
         track->changed_ms = track->changed_ms == 0 ? header.stamp_ms : track->changed_ms;
         track->last_changed_ms = header.stamp_ms;
@@ -133,6 +136,7 @@ bool track_scan(struct tracks *tracks, struct track *track, const struct raft_en
                          has_lead ? (uint64_t)(header.stamp_ms - track->changed_ms) : 0);
         bytes_put_varint(&track->marks,
                          minus_u64((uint64_t)header.stamp_ms, (uint64_t)track->last_changed_ms));
+        bytes_put_varint(&track->marks, track->step_index);
         entry_run_put(&track->marks, entry);
         track->changed_ms = 0;
     }
@@ -149,6 +153,7 @@ static bool read_queued(struct bytes_reader *reader, struct queued_mark *out)
     }
     out->lead_ms = bytes_get_varint(reader);
     out->quiet_ms = bytes_get_varint(reader);
+    out->step_index = bytes_get_varint(reader);
     if (!entry_run_next(reader, &head, &payload)) {
         return false;
     }
@@ -316,6 +321,7 @@ static bool find_first_mark(const struct tracks *tracks, struct queued_mark *out
 struct candidate {
     struct archive_point point;
     uint32_t reused; /* 1: the part of shard 0 is reused, and has no track */
+    bool has_step;   /* in a log since the newest point, even if a second step has undone it */
     struct track *tracks[LIMIT_SHARDS];
 };
 
@@ -358,6 +364,7 @@ static bool gather(struct tracks *tracks, const struct shard_mark *first, struct
     bool is_whole = true;
     bool is_declared = true;
     *point = (struct archive_point){.number = first->number, .set = UINT64_MAX};
+    out->has_step = false;
     out->reused = (members >> SHARD_FIRST & 1) == 0;
     if (out->reused != 0) {
         point->parts[point->count++] = tracks->newest.parts[0];
@@ -376,6 +383,7 @@ static bool gather(struct tracks *tracks, const struct shard_mark *first, struct
                                    : max_u64(skip_to, min_u64(answer.skip_to, first->number + 1));
             continue;
         }
+        out->has_step |= answer.queued.step_index > answer.track->cut + 1;
         out->tracks[point->count] = answer.track;
         point->parts[point->count++] = answer.part;
         point->number = min_u64(point->number, mark->number);
@@ -492,7 +500,8 @@ static void take_point(struct tracks *tracks, struct candidate *candidate, bool 
         point->time_ms = before->time_ms + (elapsed_ms > 2 ? elapsed_ms / 2 : 1);
         point->gap_ms = point->is_lost || elapsed_ms > 0 ? point->gap_ms : 0;
     }
-    point->stepped_ms = follows_step(before, point) ? point->time_ms : before->stepped_ms;
+    point->stepped_ms =
+        candidate->has_step || follows_step(before, point) ? point->time_ms : before->stepped_ms;
     for (uint32_t i = candidate->reused; i < point->count; i++) {
         candidate->tracks[i]->cut = point->parts[i].cut;
     }

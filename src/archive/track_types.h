@@ -29,6 +29,8 @@ struct track {
     uint64_t scanned;        /* the entries up to this index have been searched for marks */
     int64_t changed_ms;      /* the stamp of the first commands after the last mark; 0: none */
     int64_t last_changed_ms; /* the stamp of the last commands; 0: none */
+    struct log_time clock;   /* at the scanned index */
+    uint64_t step_index;     /* of the last scanned entry that shows a clock step; 0: none */
     uint64_t cut;            /* of the newest point */
     /* A stamp less this is comparable with those of the other tracks, whatever the clocks show. */
     int64_t base_ms;

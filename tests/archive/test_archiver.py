@@ -126,6 +126,7 @@ def test_a_suspended_archiver_continues_after_the_points_of_its_standby(new_clus
     second.stop()
     first.process.send_signal(signal.SIGCONT)
     write(cluster, "afterwards")
+    first.wait_for_log("discards its own")
     first.wait_for_log("continuing after the point")
     assert_is_whole(archive, cluster)
 

@@ -131,7 +131,6 @@ static bool note_listed(void *context, const struct archive_point *point)
         struct timed_point *added = &audit->points[audit->count++];
         added->point = *point;
         expect_done(audit, timed_point_read(&audit->archive, added));
-        audit->has_lag |= added->point.clock_ms - added->earliest_ms > LOG_TIME_STEP_MS;
         for (uint32_t i = 0; i < point->count; i++) {
             follow_clock(audit, &point->parts[i]);
         }
@@ -217,8 +216,6 @@ static const struct timed_point *choose(struct sim_audit *audit,
     if (!expect(audit, archive_choice_make(&choice, request), choice.archive.error)) {
         return NULL;
     }
-    expect(audit, !choice.is_inexact || audit->has_step || audit->has_lag,
-           "a restore warns of a wrong clock, although all clocks were right");
     *first_cut = point->parts[0].cut;
     for (const struct timed_point *known = audit->points + audit->first;
          known < audit->points + audit->count; known++) {

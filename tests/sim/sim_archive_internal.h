@@ -44,7 +44,6 @@ struct sim_audit {
     struct log_time clocks[SIM_ARCHIVE_SITES];
     uint64_t followed[SIM_ARCHIVE_SITES]; /* the last entry that each of those has read */
     bool has_step;                        /* a clock was set */
-    bool has_lag;                         /* the marks of a point are over half a second apart */
     bool has_odd_clocks;                  /* a clock was set, or a point's key is not its time */
 };
 

@@ -74,10 +74,11 @@ const struct ctl_command ctl_command_times = {
     .summary = "list the times that an archive can restore",
     .usage = "ARCHIVE [--cluster ID] [--encryption-key FILE]",
     .help = "Prints the restorable times, gaps and clock steps of each cluster in ARCHIVE, a\n"
-            "directory or s3://BUCKET/PREFIX. It reads only the small manifests, so it is\n"
-            "quick, and does not notice damaged snapshots or log. quorumctl verify does.\n"
+            "directory or s3://BUCKET/PREFIX. It reads only the small manifests, and the log\n"
+            "around clock steps, so it is quick. Only quorumctl verify checks the data.\n"
             "In a span that it lists as ambiguous, restore may refuse a time, and then offers\n"
-            "the points that it can mean. It accepts all other restorable times.\n\n"
+            "the points that it can mean. If an archiver of version 0.5.0 or earlier missed\n"
+            "a clock step, restore may find further ambiguous times in the log.\n\n"
             "  --cluster ID           list only this cluster\n"
             "  --encryption-key FILE  the key of an encrypted archive\n",
     .exits = "0 success; 1 a manifest is damaged, or the archive has no point;\n"

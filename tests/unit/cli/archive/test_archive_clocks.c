@@ -314,29 +314,57 @@ UNIT_TEST(archive_clocks, times_lists_a_lag_up_to_the_step_that_ends_it)
     end();
 }
 
-/* No point has the marks between the two steps. */
-UNIT_TEST(archive_clocks, a_listed_time_restores_although_the_log_skips_it)
+static void expect_ambiguous(int64_t time_ms)
+{
+    put_logs();
+    CU_ASSERT(is_listed(list_times(), "  ambiguous", time_ms));
+    CU_ASSERT_FALSE(restores(time_ms));
+    EXPECT_TEXT(choice_made.archive.error, "...is ambiguous...--until 0:...");
+    end();
+}
+
+/* Leaves three points of one shard. None has the marks between the steps. */
+static int64_t run_cancelling_steps(void)
 {
     begin();
     run(0, 0, 2);
-    run(-60, -60, 1);
-    run(60, 60, 1);
-    run(0, 0, 2);
-    const uint64_t skipped_index = points[3].parts[0].cut;
-    points[2] = points[5];
-    points[2].previous = points[1].number;
-    count = 3;
+    for (int64_t error_ms = -60000; error_ms <= 60000; error_ms += 120000) {
+        shards[0].clock_error_ms = error_ms;
+        run_shards(1, 1);
+    }
+    shards[1].mark = number;
+    run(0, 0, 1);
+    CU_ASSERT_EQUAL(count, 3);
     points[0].count = points[1].count = points[2].count = 1;
+    return points[1].clock_ms + 1500;
+}
+
+UNIT_TEST(archive_clocks, times_lists_steps_that_cancel_out_between_two_points)
+{
+    expect_ambiguous(run_cancelling_steps());
+}
+
+/* The archiver of version 0.5.0 did not record such steps. */
+UNIT_TEST(archive_clocks, a_time_is_refused_if_only_the_log_shows_its_ambiguity)
+{
+    const int64_t time_ms = run_cancelling_steps();
+    points[2].stepped_ms = points[1].stepped_ms;
     put_logs();
-    const int64_t time_ms = points[1].clock_ms + 1500;
-    const char *listing = list_times();
-    CU_ASSERT(is_listed(listing, "  restorable", time_ms) &&
-              !is_listed(listing, "  ambiguous", time_ms));
-    unit_capture_begin();
-    CU_ASSERT(restores(time_ms));
-    EXPECT_TEXT(unit_capture_end().errors, "...a clock may have been wrong...");
-    CU_ASSERT_EQUAL(choice_made.chosen.point.parts[0].cut, skipped_index);
+    CU_ASSERT_FALSE(is_listed(list_times(), "  ambiguous", time_ms) || restores(time_ms));
+    EXPECT_TEXT(choice_made.archive.error, "...is ambiguous...--until 0:...");
     end();
+}
+
+UNIT_TEST(archive_clocks, times_lists_a_lag_whose_punctual_mark_precedes_the_last_write)
+{
+    static const int64_t errors_ms[] = {-600, -300, -600};
+    begin();
+    has_writes = true;
+    for (int i = 0; i < 3; i++) {
+        shards[1].stamp_error_ms = shards[1].clock_error_ms = errors_ms[i];
+        run_shards(SHARDS, 1);
+    }
+    expect_ambiguous(points[0].clock_ms + 800);
 }
 
 /* restore refuses such a time only if the lagging shard has a write then. */
@@ -493,5 +521,21 @@ UNIT_TEST(archive_choice, reads_past_an_idle_point_if_the_index_is_later)
         archive_choice_make(&choice, &(struct archive_request){.has_index = true, .index = 3}));
     CU_ASSERT_EQUAL(archive_part_stored(choice.chosen.point.parts).cut, 3);
     buf_deinit(&entries);
+    end();
+}
+
+/* A suspended archiver has published a point without shard 0 among those of its standby. */
+UNIT_TEST(archive_clocks, a_name_selects_its_point_despite_a_stale_batch)
+{
+    begin();
+    run(0, 0, 4);
+    points[0].parts[0].mark.basis = 1;
+    points[2].parts[0] = points[0].parts[0];
+    put_points();
+    choice_made = (struct archive_choice){.archive = archive};
+    const struct archive_request request = {
+        .has_index = true, .names_shard = true, .index = points[1].parts[0].cut};
+    CU_ASSERT(archive_choice_make(&choice_made, &request));
+    CU_ASSERT_EQUAL(choice_made.chosen.point.number, points[1].number);
     end();
 }
