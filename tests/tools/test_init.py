@@ -230,3 +230,47 @@ def test_the_installation_finds_another_node_on_a_port_for_clients(build, tmp_pa
     settings.mkdir(parents=True)
     (settings / "other.conf").write_text(f"data {tmp_path}/other\nport 5001\nhttp 5002\nredis 5003\n{line}\n")
     assert subprocess.check_output(["sh", script], text=True) == f"{tmp_path}/other\n" * clashes
+
+
+def run_installation_step(build: Path, folder: Path, step: str, is_active: bool) -> subprocess.CompletedProcess[str]:
+    """Runs one function of install.sh, as if the folder were installed."""
+    functions, _ = (folder / "install.sh").read_text().split("\naction=")
+    script = f"""{functions}
+        quorumctl={build.resolve()}/quorumctl settings=$source target=$source
+        systemctl() {{ return {int(not is_active)}; }}
+        {step}"""
+    return subprocess.run(["sh", "-c", script, folder / "install.sh"], capture_output=True, text=True, check=False)
+
+
+def test_the_installation_starts_no_voter_beside_a_standby_with_its_own_cluster(build, tmp_path, shards):
+    voter, standby, _ = loopback_hosts()
+    old, new = tmp_path / "old", tmp_path / "new"
+    init(build, old, voter, "--shards", shards)
+    init(build, old, "add-standby", standby)
+    shutil.copytree(old, new)
+    init(build, new, "fail-over")
+
+    def check() -> subprocess.CompletedProcess[str]:
+        return run_installation_step(build, old / "machines" / voter, "check_standbys", is_active=False)
+    assert check().returncode == 0
+    with running(build, new, [standby], shards):
+        refusal = check()
+        assert refusal.returncode == 1 and "init fail-over" in refusal.stderr
+        for shard in range(shards):
+            wait_until("the standby lists the voter", lambda: quorumctl(
+                build, "add", voter, f"{voter}:{9001 + shard}", "--learner", "-h", standby, "-p", 6379 + shard, "--profile", new / "profile").returncode == 0)
+        assert check().returncode == 0
+
+
+def test_a_restore_can_be_repeated_on_machines_that_follow_the_first(build, tmp_path, shards):
+    hosts = loopback_hosts()[:2]
+    init(build, tmp_path, *hosts, "--shards", shards, "--archive", "/srv/unused")
+
+    def restore(host: str) -> subprocess.CompletedProcess[str]:
+        return run_installation_step(build, tmp_path / "machines" / host, "restore", is_active=True)
+    with running(build, tmp_path, hosts, shards) as nodes:
+        assert "already has the restored data" in restore(hosts[0]).stderr
+        assert restore(hosts[1]).returncode == 0
+        nodes[0].kill()
+        nodes[0].wait()
+        assert "--set-aside" in restore(hosts[1]).stderr

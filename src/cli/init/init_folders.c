@@ -205,6 +205,12 @@ static void write_variables(struct job *job, const struct init_machine *machine)
     for (uint64_t left = init_plan_removed_shards(plan); left != 0; left &= left - 1) {
         buf_append_format(out, " %d", __builtin_ctzll(left));
     }
+    buf_append_format(out, "\"\nSTANDBYS=\"");
+    for (uint32_t i = 0; i < plan->machines_count; i++) {
+        if (plan->machines[i].is_standby) {
+            buf_append_format(out, " %s", plan->machines[i].host);
+        }
+    }
     buf_append_format(out, "\"\n");
     save_text(job, "machine.env");
 }

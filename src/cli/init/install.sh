@@ -13,8 +13,8 @@
 # another node that has data, the script changes nothing, and prints how to move the data.
 #
 # machine.env sets REVISION, HOST, ID, SHARDS (those on this machine), SHARDS_COUNT (of the cluster), MEMORY
-# (bytes for all nodes; 0: by the machine's), ARCHIVES (whether the archiver runs here), REMOVED_SHARDS and
-# RESTORED_SHARDS (those that begin on this machine after a restore).
+# (bytes for all nodes; 0: by the machine's), ARCHIVES (whether the archiver runs here), REMOVED_SHARDS,
+# RESTORED_SHARDS (those that begin on this machine after a restore) and STANDBYS (their hosts).
 # shellcheck disable=SC1091,SC2153 # the variables of machine.env and archive.env
 set -eu
 
@@ -315,6 +315,40 @@ END
 The settings for S3 are in the deployment's secrets/aws.env. After a change, run 'quorumctl init', and install the folders again."
 )
 
+# ---- Other machines ----
+
+# Prints nothing if the node does not respond.
+status_of() { # host, shard
+    env -i "$quorumctl" status --json --profile $target/profile -h "$1" -p $((6379 + $2)) 2>/dev/null |
+        sed '/^  "shards": \[$/,/^  \]/d'
+}
+
+cluster_of() { # host, shard
+    status_of "$@" | sed -n 's/^  "cluster_id": "\(.*\)".*/id:\1/p'
+}
+
+# A standby keeps empty voters from bootstrapping by connecting to them. A recovered one no longer does.
+check_standbys() {
+    for shard in $SHARDS; do
+        voters=$(sed -n 's/^peers //p' "$target/$shard.conf" | tr , '\n' | sed 's/\(.*\)=.*/"id": "\1"/')
+        if [ -z "$voters" ] || systemctl --quiet is-active "quorum@$shard"; then continue; fi
+        for standby in $STANDBYS; do
+            status=$(status_of "$standby" "$shard")
+            if echo "$status" | grep -q '"last_index": [1-9]' && ! echo "$status" | grep -qF "$voters"; then
+                fail "the standby $standby has data in a cluster of its own. This machine would form a second cluster, so no node was started.
+To keep that data, run 'quorumctl init fail-over' and the commands that it prints, and see \"Go back\" in docs/standby.md. To discard it, run install.sh --set-aside on the standby."
+            fi
+        done
+    done
+}
+
+# Whether the node is empty, or in the cluster of another machine that restores its shard.
+follows_restore() { # shard
+    first=$(sed -En 's/^(peers [^=]*=|join )([^,]*):[0-9]+(,.*)?$/\2/p' "$target/$1.conf" | tr -d '[]')
+    [ "$first" != "$HOST" ] && own=$(cluster_of "$HOST" "$1") && [ -n "$own" ] &&
+        { echo "$own" | grep -qx 'id:0*' || [ "$own" = "$(cluster_of "$first" "$1")" ]; }
+}
+
 # ---- Restoring ----
 
 # A data directory may be a mount point, so it is never moved. It holds these other directories too.
@@ -360,7 +394,9 @@ restore() { # options...
         read_options "$settings/$shard.conf" || fail "$options"
         data=$(data_of "$shard")
         if systemctl --quiet is-active "quorum@$shard" || [ -n "$(find_data "$data")" ]; then
-            fail "$data is in use or has data. On all machines, first run install.sh --set-aside"
+            follows_restore "$shard" || fail "$data is in use or has data, so nothing was restored here.
+If this machine already has the restored data, run install.sh without options. Otherwise, first run install.sh --set-aside on each machine that has the old data, including any standby."
+            echo "Nothing is restored here for shard $shard, whose running node gets its data from $first."
         fi
     done
     if "$quorumctl" restore --help | grep -qe --passwords; then
@@ -457,6 +493,7 @@ fi
 check_nodes
 stop_single_node
 copy_files
+check_standbys
 limit_memory
 [ "$ARCHIVES" = no ] || prepare_archiver
 [ $# = 0 ] || { shift && restore "$@"; }
