@@ -11,6 +11,8 @@
 
 enum { OLD_LOCK_MS = 10 * 1000 };
 
+#define FAIL_OVER "fail over (quorumctl init fail-over; see docs/standby.md)"
+
 /* Appends to {1} or {2}. */
 #define PUT(number, ...) buf_append_format(&check->values[(number)-1], __VA_ARGS__)
 
@@ -126,6 +128,10 @@ bool health_if_no_leader(struct health_check *check)
         return false;
     }
     buf_clear(&check->values[0]);
+    if (2 * view->voters_in_other_cluster > view->voters) {
+        check->remedy = "the voters have formed another cluster; if it has the right data, move "
+                        "the remaining nodes to it; if only a standby has the data, " FAIL_OVER;
+    }
     if (view->leader == NULL) {
         PUT(1, "no leader: reads and writes are refused");
     } else {
@@ -269,10 +275,19 @@ static bool list_expected(struct health_check *check, const char *wanted)
 
 bool health_if_member_missing(struct health_check *check)
 {
-    (void)list_expected(check, "none");
+    const bool precedes_voter = list_expected(check, "none");
     bool are_all_empty = check->view->voters > 0;
     for (int i = 0; i < check->view->members_count; i++) {
         are_all_empty &= check->view->members[i].next_index == 1;
+    }
+    if (are_all_empty) {
+        check->remedy =
+            "the voters have no data; if these nodes are a standby that has it, " FAIL_OVER
+            "; otherwise start all nodes";
+    } else if (precedes_voter) { /* A deployment lists its standby last. */
+        PUT(2, "%s", check->remedy);
+        check->remedy =
+            "if this cluster is a recovered standby, run quorumctl init fail-over; otherwise {2}";
     }
     return (check->view->has_majority || are_all_empty) && buf_size(&check->values[0]) > 0;
 }

@@ -30,6 +30,7 @@ struct health_view {
     bool has_majority;
     bool is_survey; /* rules about the whole cluster then apply only to shard 0 */
     int voters;
+    int voters_in_other_cluster;
     int voters_following;
     int voters_behind; /* of those that follow */
     struct health_memory {

@@ -26,14 +26,16 @@ RULE(all_quarantined, PROBLEM, STATE, SHARD,
      .alert = "QuorumNodeQuarantined")
 RULE(majority_empty, PROBLEM, STATE, SHARD,
      "no leader: the voters that lost data ({1}) cannot vote, so reads and writes are refused",
-     "if their old data directories exist, put them back; otherwise stop the shard's nodes, run "
+     "if their old data directories exist, put them back; if the survivor is a deployment's "
+     "standby, fail over (quorumctl init fail-over; see docs/standby.md); "
+     "otherwise stop the shard's nodes, run "
      "quorumctl recover on the data directory of {2}, and follow the steps that it prints; writes "
      "that only the lost disks had are lost",
      .alert = "QuorumNoLeader")
 RULE(no_leader, PROBLEM, MEMBERS, SHARD, "{1}",
      "start the nodes that are down; if all are running, check for a network partition or a "
      "firewall, and check their logs for damaged files; if a majority is permanently lost or "
-     "damaged, use quorumctl recover",
+     "damaged, use quorumctl recover, or fail over if only a standby is left (docs/standby.md)",
      .alert = "QuorumNoLeader")
 RULE(tolerance, OK, LAG, SHARD, "tolerates {1}", "", .no_alert = "nothing is wrong")
 RULE(one_voter, HINT, LAG, SHARD, "tolerates no failure: there is one voter",
@@ -57,8 +59,8 @@ RULE(not_ready, WARNING, LAG, MEMBER, "{node} is not ready: {1}", "",
 /* ---- What the deployment should have ---- */
 RULE(member_missing, PROBLEM, GENERAL, SHARD, "expected nodes are not members: {1}",
      "start them (install.sh in a deployment), and check their logs; if they were removed on "
-     "purpose, update expected-members (quorumctl init remove-machine); if they are a standby and "
-     "the voters have lost their data, fail over (docs/standby.md)",
+     "purpose, update expected-members (quorumctl init remove-machine); if a restore left them in "
+     "the old cluster, run install.sh --set-aside and then install.sh on them",
      .alert = "QuorumDeploymentIncomplete")
 RULE(roles_differ, WARNING, GENERAL, SHARD,
      "expected-members lists the voters first, but the learners are {1}",

@@ -169,7 +169,7 @@ def test_voters_that_lost_their_data_start_no_cluster_beside_the_standby(new_clu
     wait_until("the voters decide", lambda: all(
         (node.data / "joins").exists() or "became leader" in node.log_file.read_text() or "follows" in node.log_file.read_text() for node in lost))
     assert all((node.data / "joins").exists() for node in lost)
-    for node, remedy in ((lost[0], "fail over"), (learner, f"recover on the data directory of {learner.name}")):
+    for node, remedy in ((lost[0], "init fail-over"), (learner, "init fail-over"), (learner, f"recover on the data directory of {learner.name}")):
         eventually("status has the remedy", lambda: remedy in cluster.control("status", "-p", node.port).stdout)
     learner.stop()
     assert cluster.control("recover", learner.data, "--yes").returncode == 0

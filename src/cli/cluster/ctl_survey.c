@@ -131,7 +131,7 @@ bool ctl_survey_is_member(const struct ctl_survey *survey, const char *info, str
         return false;
     }
     if (is_named && strcmp(cluster_id, survey->cluster_id) != 0) {
-        (void)snprintf(node->error, sizeof(node->error), "it belongs to another cluster: %s",
+        (void)snprintf(node->error, sizeof(node->error), CTL_SURVEY_OTHER_CLUSTER ": %s",
                        cluster_id);
         return false;
     }

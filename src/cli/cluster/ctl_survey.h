@@ -22,6 +22,8 @@
 
 /* The error of a node that has never run, or has no Redis port. */
 #define CTL_SURVEY_NO_ADDRESS "its Redis address is not known"
+/* The error of a node with another cluster ID begins with this. */
+#define CTL_SURVEY_OTHER_CLUSTER "it belongs to another cluster"
 
 enum { CTL_DIFFERENCES_MAX = 4, CTL_DIFFERENCE_BYTES = 512 };
 

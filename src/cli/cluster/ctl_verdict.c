@@ -72,6 +72,11 @@ struct surveyed {
     } silences[LIMIT_MEMBERS + 1];
 };
 
+static bool is_in_other_cluster(const struct ctl_node *node)
+{
+    return strstr(node->error, CTL_SURVEY_OTHER_CLUSTER) != NULL;
+}
+
 /* Returns the remedy, or NULL if the node seems to be down. */
 static const char *explain_silence(const struct ctl_node *node, struct silence *out)
 {
@@ -80,6 +85,11 @@ static const char *explain_silence(const struct ctl_node *node, struct silence *
                    is_heard ? " from here, but other nodes can reach it" : "", node->error);
     if (ctl_remedy(node->error)[0] != '\0') {
         return "give all nodes the same password (requirepass)";
+    }
+    if (is_in_other_cluster(node)) {
+        return "a restore or a recovery creates a new cluster; restart the nodes of the old one "
+               "with empty data directories (in a deployment, install.sh --set-aside and then "
+               "install.sh)";
     }
     if (ctl_error_is(node->error, CTL_SURVEY_NO_ADDRESS)) {
         return "quorumctl can examine only a node that runs and has a Redis port";
@@ -116,6 +126,8 @@ static const struct health_view *view_survey(const struct ctl_survey *survey, st
             .next_index = node->last_index == CTL_UNKNOWN ? 0 : node->last_index + 1};
         if (!node->is_reachable) {
             member->remedy = explain_silence(node, &out->silences[i]);
+            view->voters_in_other_cluster +=
+                is_in_other_cluster(node) && strcmp(member->role, "voter") == 0;
             member->silence = out->silences[i].text;
         } else if (view->info[0] == '\0' || i == survey->leader) {
             view->info = member->info;

@@ -1,6 +1,7 @@
 /* ctl_doctor.c -- quorumctl doctor: looks a cluster and this machine over. */
 #include <jansson.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -107,17 +108,37 @@ static bool awaits_first_archiver(const struct ctl_survey *survey)
                CTL_UNKNOWN;
 }
 
-static bool take_settled_survey(const struct ctl_target *target, struct ctl_survey *survey,
-                                char error[1][CTL_ERROR_BYTES])
+/* Nodes take a moment to learn a new member's address, and to compare peers with the members. */
+static bool suggests_membership_change(const struct ctl_findings *findings)
 {
-    enum { SETTLE_MS = 15 * 1000, SETTLE_PAUSE_US = 250 * 1000 };
-    const double until_ms = ctl_clock_ms(CLOCK_MONOTONIC) + SETTLE_MS;
-    while (ctl_survey_take_quietly(target, 1, survey, error) >= 0) {
-        if (!awaits_first_archiver(survey) || ctl_clock_ms(CLOCK_MONOTONIC) >= until_ms) {
+    for (int i = 0; i < findings->count; i++) {
+        const char *text = findings->items[i].text;
+        if (strstr(text, CTL_SURVEY_NO_ADDRESS) != NULL || strstr(text, "peers lists") != NULL) {
             return true;
         }
+    }
+    return false;
+}
+
+static bool examine_when_settled(const struct ctl_target *target, struct ctl_survey *survey,
+                                 struct ctl_findings *out, char error[1][CTL_ERROR_BYTES])
+{
+    enum { ARCHIVER_MS = 15 * 1000, MEMBERSHIP_MS = 3 * 1000, PAUSE_US = 250 * 1000 };
+    const double begun_ms = ctl_clock_ms(CLOCK_MONOTONIC);
+    bool is_changing = false;
+    for (double waited_ms = 0; ctl_survey_take_quietly(target, 1, survey, error) >= 0;) {
+        if (!awaits_first_archiver(survey) || waited_ms >= ARCHIVER_MS) {
+            examine_all(target, survey, out);
+            is_changing |= suggests_membership_change(out);
+            if (!is_changing || ctl_findings_worst(out) < CTL_WARNING ||
+                waited_ms >= MEMBERSHIP_MS) {
+                return true;
+            }
+            ctl_findings_clear(out);
+        }
         ctl_survey_release(survey);
-        (void)usleep(SETTLE_PAUSE_US);
+        (void)usleep(PAUSE_US);
+        waited_ms = ctl_clock_ms(CLOCK_MONOTONIC) - begun_ms;
     }
     return false;
 }
@@ -127,10 +148,8 @@ static enum ctl_exit run(const struct ctl_options *options)
     struct ctl_findings findings = {0};
     struct ctl_survey *survey = mem_alloc(sizeof(*survey));
     char error[1][CTL_ERROR_BYTES];
-    bool is_answered = take_settled_survey(&options->target, survey, error);
-    if (is_answered) {
-        examine_all(&options->target, survey, &findings);
-    } else {
+    bool is_answered = examine_when_settled(&options->target, survey, &findings, error);
+    if (!is_answered) {
         const char *remedy = ctl_remedy(error[0]);
         ctl_findings_add(&findings, CTL_PROBLEM, "%s:%d does not respond: %s", options->target.host,
                          options->target.port, error[0]);

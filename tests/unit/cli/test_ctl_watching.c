@@ -208,6 +208,47 @@ UNIT_TEST(ctl_doctor, exits_by_the_worst_finding)
     close_nodes();
 }
 
+static const char *first_info;
+
+static void answer_first_info(const char *words, struct buf *reply)
+{
+    if (first_info != NULL && unit_begins(words, "INFO server clients")) {
+        buf_append_format(reply, "$%zu\r\n%s%s\r\n", strlen(first_info) + strlen(nodes[A].info),
+                          first_info, nodes[A].info);
+        first_info = NULL;
+    }
+}
+
+UNIT_TEST(ctl_doctor, waits_for_a_membership_change_to_settle)
+{
+    open_nodes("abc");
+    nodes[A].script = answer_first_info;
+    first_info = "node2:id=c,role=learner,reachable=1\r\n";
+    (void)ASK(A, "doctor", CTL_OK, "...");
+    first_info = "raft_difference0:peers lists d\r\n";
+    (void)ASK(A, "doctor", CTL_OK, "...");
+    CU_ASSERT_PTR_NULL(first_info);
+    set_info(A, LEADS "raft_difference0:peers lists d\r\n");
+    (void)ASK(A, "doctor", CTL_NO, "...peers lists d...");
+    close_nodes();
+}
+
+UNIT_TEST(ctl_doctor, explains_a_standby_in_another_cluster)
+{
+    open_nodes("abc");
+    set_info(A, LEADS "expected_members:a,b,c,d\r\n");
+    EXPECT_NO_TEXT(
+        ASK(A, "doctor", CTL_NO, "...members: d; ...--set-aside and then install.sh on them\n..."),
+        "...fail-over...");
+    set_info(A, LEADS "expected_members:d,a,b,c\r\n");
+    (void)ASK(A, "doctor", CTL_NO,
+              "...members: d; ...init fail-over; otherwise start them...on them\n...");
+    set_info(C, "raft_cluster_id:cd\r\nraft_leader_id:\r\n");
+    EXPECT_NO_TEXT(ASK(C, "doctor", CTL_NO, "...formed another cluster...--set-aside..."),
+                   "...restart it...");
+    close_nodes();
+}
+
 UNIT_TEST(ctl_doctor, names_ports_that_refuse_and_a_disk_that_cannot_be_written)
 {
     char lines[256];
