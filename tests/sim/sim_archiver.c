@@ -342,7 +342,8 @@ static bool publish_points(struct archiving *self)
         struct track *unscanned = tracks_find_unscanned(tracks);
         if (count == 0 && (unscanned == NULL || !read_marks(self, unscanned))) {
             tracks_sweep(tracks, false);
-            return unscanned == NULL;
+            /* A standby's retention may have deleted the log. */
+            return unscanned == NULL || !may_publish(self);
         }
         if (count > 0 && !may_publish(self)) {
             return true;

@@ -184,6 +184,25 @@ static void note_delay(struct archiver *archiver)
     }
 }
 
+/* A standby may have taken over while this archiver was suspended or cut off. */
+static bool may_publish(struct archiver *archiver, struct archive *archive,
+                        const struct archive_point *sent, uint32_t count)
+{
+    struct archiver_session *session = &archiver->session;
+    bool is_overtaken = false;
+    archiver_lock(archiver);
+    const bool is_alone = session->is_alone && archiver_has_lease(archiver);
+    session->is_alone = true;
+    archiver_unlock(archiver);
+    const bool is_read =
+        is_alone || publish_is_overtaken(archive, &session->published, sent, count, &is_overtaken);
+    archiver_lock(archiver);
+    session->is_alone &= is_read && !is_overtaken;
+    session->is_overtaken = is_overtaken;
+    archiver_unlock(archiver);
+    return is_read ? !is_overtaken : archiver_note_store(archiver, archive, false);
+}
+
 /* Waits for points, and returns how many it has put into the batch. */
 static uint32_t collect(struct archiver *archiver, struct archive *archive,
                         struct archive_point *batch)
@@ -209,7 +228,10 @@ static uint32_t collect(struct archiver *archiver, struct archive *archive,
         }
     }
     archiver_unlock(archiver);
-    if (!archiver_note_store(archiver, archive, is_read)) {
+    /* A standby's retention may have deleted the log that an overtaken archiver reads. */
+    struct archive copy = *archive;
+    if ((!is_read && !may_publish(archiver, &copy, NULL, 0)) ||
+        !archiver_note_store(archiver, archive, is_read)) {
         archiver_pause(archiver, ARCHIVER_TICK_MS);
     }
     return count;
@@ -244,25 +266,6 @@ static void say_news(const struct archive_point *before, const struct archive_po
         archiver_say("a full set of snapshots is complete, and restorable from %s",
                      archive_time_text(completing->clock_ms).text);
     }
-}
-
-/* A standby may have taken over while this archiver was suspended or cut off. */
-static bool may_publish(struct archiver *archiver, struct archive *archive,
-                        const struct archive_point *sent, uint32_t count)
-{
-    struct archiver_session *session = &archiver->session;
-    bool is_overtaken = false;
-    archiver_lock(archiver);
-    const bool is_alone = session->is_alone && archiver_has_lease(archiver);
-    session->is_alone = true;
-    archiver_unlock(archiver);
-    const bool is_read =
-        is_alone || publish_is_overtaken(archive, &session->published, sent, count, &is_overtaken);
-    archiver_lock(archiver);
-    session->is_alone &= is_read && !is_overtaken;
-    session->is_overtaken = is_overtaken;
-    archiver_unlock(archiver);
-    return is_read ? !is_overtaken : archiver_note_store(archiver, archive, false);
 }
 
 static bool publish(struct archiver *archiver, struct archive *archive,
