@@ -39,14 +39,8 @@
 #include "base/pause.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
+#include "kv/keyspace/keyspace_row.h"
 #include "kv/types/container_types.h"
-#include "kv/types/type_table.h"
-
-/* The buffer for rows encoded ahead is kept up to this size while a snapshot runs. */
-enum { IMAGES_KEEP_BYTES = 4 * 1024 * 1024 };
-
-/* More than an encoded row has beside its key and value. */
-enum { ROW_HEAD_BYTES_MAX = 64 };
 
 /* Buckets that are fetched into the cache together, before they are looked at. */
 enum { PREFETCH_BUCKETS = 16 };
@@ -117,41 +111,6 @@ void keyspace_snapshot_deinit(struct keyspace *keyspace)
 
 /* ---- What changes tell ---- */
 
-static void encode_item(const struct database *database, struct item *item, struct buf *out)
-{
-    struct buf elements = {0};
-    struct value value = item_value(item);
-    struct state_row row = {.slot = database->slot,
-                            .type = STATE_ROW_STRING,
-                            .expiry_ms = keyspace_item_expiry(item),
-                            .modified_index = item->modified_index,
-                            .key = item_key(item),
-                            .value = value.string};
-    uint8_t integer[sizeof(uint64_t)];
-    if (value.type != VALUE_TYPE_STRING) {
-        if (container_parts_of(value.container) != NULL) {
-            row.type = large_container_encode_head(container_parts_of(value.container), &elements);
-        } else {
-            row.type = container_types[value.type].row;
-            container_encode(value.container, &elements);
-        }
-        row.value = buf_slice(&elements);
-    } else if (value.encoding == VALUE_ENCODING_INT) {
-        bytes_set_u64(integer, (uint64_t)value.integer);
-        row.type = STATE_ROW_INTEGER;
-        row.value = slice_of(integer, sizeof(integer));
-    } else if (value.encoding != value_of_bytes(value.string).encoding) {
-        row.type = STATE_ROW_RAW;
-    }
-    if (out->capacity > IMAGES_KEEP_BYTES) {
-        /* Doubling after a long value would reserve as much again. */
-        (void)buf_reserve_sparingly(out, row.key.size + row.value.size + ROW_HEAD_BYTES_MAX);
-    }
-    state_row_encode(&row, out);
-    buf_deinit(&elements);
-    item->is_stored = true;
-}
-
 /* Raft index of the last change, also of one that WATCH passes over. */
 static uint64_t changed_index(const struct item *item)
 {
@@ -180,7 +139,7 @@ void keyspace_encode_ahead(struct keyspace *keyspace, const struct spot *spot)
     if (is_wanted(window, spot->database, *spot->link) &&
         !dict_scan_is_past(spot->database->walk.cursor, spot->hash)) {
         struct pause_scope *scope = pause_enter(NULL); /* the snapshot could end in a pause */
-        encode_item(spot->database, *spot->link, &window->images);
+        keyspace_row_encode(spot->database, *spot->link, &window->images);
         (void)pause_enter(scope);
     }
 }
@@ -403,7 +362,7 @@ static void visit_item(struct item *item, void *context)
         if (item->is_boxed && long_row_begin(step->keyspace, step->database, item)) {
             step->budget.out_size_max = 0; /* the next steps are for its row */
         } else {
-            encode_item(step->database, item, step->budget.out);
+            keyspace_row_encode(step->database, item, step->budget.out);
         }
     }
 }

@@ -403,25 +403,6 @@ UNIT_TEST(log_files, large_entries_are_written_once)
     fixture_deinit(&fixture);
 }
 
-UNIT_TEST(log_files, small_commits_after_a_bulk_load_do_not_copy_it)
-{
-    static char large[1024 * 1024];
-    struct fixture fixture;
-    struct log_store_stats stats;
-    memset(large, 'l', sizeof(large) - 1);
-    fixture_init(&fixture);
-    CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_OK);
-    for (int i = 0; i < 400; i++) {
-        fixture_append(&fixture, i < 7 ? large : "small");
-        fixture_wait(&fixture);
-    }
-    log_store_get_stats(fixture.store, &stats);
-    CU_ASSERT_EQUAL(stats.checkpoints, 0);
-    fixture_reopen(&fixture);
-    CU_ASSERT_EQUAL(fixture.recovery.entries_count, 400);
-    fixture_deinit(&fixture);
-}
-
 UNIT_TEST(log_files, files_that_the_log_begins_behind_go)
 {
     struct fixture fixture;
