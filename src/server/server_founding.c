@@ -86,11 +86,14 @@ static struct survey take_survey(const struct server *server)
 /* A standby has the data but is not in peers, so an empty node must wait for it to connect. */
 static bool expects_standby(const struct config *config)
 {
-    uint32_t count = 1;
-    for (const char *at = config->expected_members; *at != '\0'; at++) {
-        count += *at == ',';
+    if (!config->bootstrap_needs_all) {
+        return false;
     }
-    return config->bootstrap_needs_all && count > config->members_count;
+    uint32_t count = 0;
+    for (struct slice ids = slice_of_string(config->expected_members); ids.size > 0; count++) {
+        (void)slice_take_item(&ids);
+    }
+    return count > config->members_count;
 }
 
 /* ---- Before the replica is created ---- */

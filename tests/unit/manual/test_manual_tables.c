@@ -41,7 +41,8 @@ UNIT_TEST(manual_tables, flags_have_sections_and_defaults)
 UNIT_TEST(manual_tables, commands_have_their_usage_on_one_line)
 {
     const char *page = written_by(manual_commands);
-    EXPECT_TEXT(page, "...\n.Nm Cm restore\nSOURCE DIR \\-\\-id NAME [\\-\\-shard I/N] [\\-\\-raft "
+    EXPECT_TEXT(page, "...\n.Nm Cm restore\nSOURCE DIR \\-\\-id NAME [\\-\\-shard I/N] "
+                      "[\\-\\-passwords FILE] [\\-\\-raft "
                       "...[\\-\\-redis ADDRESS] [\\-\\-until POINT [\\-\\-log DATA]] "
                       "[\\-\\-cluster ID] [\\-\\-encryption\\-key FILE]\n.Pp\n"
                       "...Exit status: 0 success...");
