@@ -317,6 +317,26 @@ static bool switch_to_cover(struct archive_points *points, const struct archive_
     return cursor->has_failed;
 }
 
+/* An overtaken archiver's point may have a later key than points of its standby with higher
+ * numbers. Those are not missing: the reading has skipped them, or has begun after them. */
+static bool follows_hidden(const struct archive_points *points, const struct archive_point *point)
+{
+    struct archive archive = *points->cursor.tree.archive; /* A failure only leaves the hole. */
+    const struct archive_tree tree = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
+    struct archive_object object;
+    struct buf bytes = {0};
+    struct bytes_reader reader;
+    uint64_t unused;
+    uint64_t last = points->hidden_number;
+    if (last != point->previous && points->from_ms > 0 &&
+        archive_tree_find_last(&tree, (uint64_t)points->from_ms - 1, &object) && object.key != 0 &&
+        archive_points_load(&tree, &object, &bytes, &reader)) {
+        archive_points_read_ends(reader, &unused, &last);
+    }
+    buf_deinit(&bytes);
+    return last == point->previous;
+}
+
 bool archive_points_next(struct archive_points *points)
 {
     struct archive_point point;
@@ -325,8 +345,15 @@ bool archive_points_next(struct archive_points *points)
         while (bytes_left(&points->reader) > 0 && decode(&points->reader, &point)) {
             if (point.number > points->current.number && point.time_ms > points->current.time_ms &&
                 !(may_follow_hole(points, &point) && switch_to_cover(points, &point))) {
+                if (points->current.number != 0 && point.previous > points->current.number &&
+                    follows_hidden(points, &point)) {
+                    point.previous = points->current.number;
+                }
                 points->current = point;
                 return true;
+            }
+            if (point.time_ms <= points->current.time_ms && point.number > points->hidden_number) {
+                points->hidden_number = point.number;
             }
         }
         if (!archive_cursor_next(&points->cursor, &points->object)) {

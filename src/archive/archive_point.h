@@ -106,7 +106,8 @@ struct archive_points {
     struct buf bytes;
     struct bytes_reader reader;
     struct archive_point current;
-    bool has_sought_cover; /* for the manifest that the cursor gave last */
+    uint64_t hidden_number; /* the highest among the points that were skipped for their keys */
+    bool has_sought_cover;  /* for the manifest that the cursor gave last */
     bool has_failed;
 };
 

@@ -235,7 +235,8 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
     return is_done && delete_from(archive, ARCHIVE_EXPIRING, NULL, UINT64_MAX, UINT64_MAX);
 }
 
-/* The log of a new archive begins a moment before its first snapshots. */
+/* The log of a new archive begins a moment before its first snapshots. A restarted archiver may
+ * read on from any snapshot, also from one that the first point does not use. */
 static bool trim_first_set(struct archive *archive)
 {
     struct archive_object set;
@@ -243,7 +244,10 @@ static bool trim_first_set(struct archive *archive)
     bool is_done = archive_set_find_oldest(archive, &set) &&
                    (set.key == 0 || archive_set_load(archive, &set, &point));
     for (uint32_t i = 0; i < point.count && point.previous == 0 && is_done; i++) {
-        is_done = archive_log_trim(archive, &point.parts[i].group, point.parts[i].snapshot);
+        const struct archive_part *part = &point.parts[i];
+        uint64_t end;
+        is_done = find_log_end(archive, &part->group, &point, &end) &&
+                  archive_log_trim(archive, &part->group, min_u64(end, part->snapshot));
     }
     return is_done || archive_is_damaged(archive);
 }

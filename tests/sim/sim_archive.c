@@ -56,6 +56,7 @@ uint32_t sim_archive_print(const struct sim_archive_totals *totals, uint64_t run
         [SIM_ARCHIVE_RESTARTS] = {"archivers restarted", {20, 80, 15}},
         [SIM_ARCHIVE_REPAIRS] = {"archivers restarted for a repair", {5, 15, 10}},
         [SIM_ARCHIVE_TAKEOVERS] = {"archivers suspended while a standby took over", {5, 20, 5}},
+        [SIM_ARCHIVE_STALE] = {"batches uploaded after a takeover", {2, 8, 2}},
         [SIM_ARCHIVE_PINNED] = {"sets completed at a pinned point", {5, 20, 5}},
         [SIM_ARCHIVE_MERGED] = {"objects removed by merges", {50, 200, 20}},
         [SIM_ARCHIVE_EXPIRED] = {"points removed by retention", {100, 300, 100}},

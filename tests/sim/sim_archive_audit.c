@@ -15,6 +15,7 @@
 #include "archive/archive_moment.h"
 #include "archive/archive_ranges.h"
 #include "archive/archive_snapshot.h"
+#include "archive/archiver_publish.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 
@@ -357,6 +358,50 @@ void sim_audit_check_all(struct sim_audit *audit)
            audit->count == 0 || choose(audit, &(struct archive_request){.has_time = false}, &cut) ==
                                     &audit->points[audit->count - 1],
            "a restore without --until does not get the newest point");
+}
+
+/* Where two archivers have published points, a listed time may select a point of either. */
+static void choose_either(struct sim_audit *audit, int64_t time_ms)
+{
+    struct archive_choice choice = {.archive = audit->archive};
+    const struct archive_point *point = &choice.chosen.point;
+    const struct archive_request request = {.has_time = true, .unix_ms = time_ms};
+    if (!is_listed_as(audit, "  restorable ", time_ms) ||
+        is_listed_as(audit, "  ambiguous  ", time_ms) ||
+        !expect(audit, archive_choice_make(&choice, &request), choice.archive.error)) {
+        return;
+    }
+    expect(audit, audit->has_odd_clocks || point->clock_ms <= time_ms,
+           "a time selects a later point");
+    for (uint32_t i = 0; i < point->count; i++) {
+        const struct archive_part part = archive_part_stored(&point->parts[i]);
+        (void)read_part(audit, &part);
+    }
+}
+
+void sim_audit_add_stale(struct sim_audit *audit)
+{
+    const struct sim_stale_batch *stale = &audit->stale;
+    const struct archive_object oldest = audit->oldest;
+    audit->run->counts[SIM_ARCHIVE_STALE]++;
+    audit->store.on_change = NULL;
+    expect_done(audit, publish_batch(&audit->archive, stale->points, stale->count,
+                                     stale->completing.number == 0 ? NULL : &stale->completing));
+    struct archive_ranges ranges = {
+        .archive = &audit->archive, .goes_on = continues_listing, .context = audit};
+    expect_done(audit, archive_set_find_oldest(&audit->archive, &audit->oldest) &&
+                           archive_ranges_find_bounds(&ranges));
+    expect(audit, audit->oldest.key <= oldest.key && audit->oldest.detail <= oldest.detail,
+           "a stale batch has made points expire");
+    buf_clear(&audit->store.output);
+    (void)archive_ranges_print(&ranges);
+    buf_append_byte(&audit->store.output, '\0');
+    for (uint32_t i = audit->first; i < audit->count; i++) {
+        choose_either(audit, audit->points[i].point.clock_ms);
+    }
+    for (uint32_t i = 0; i < stale->count; i++) {
+        choose_either(audit, stale->points[i].clock_ms);
+    }
 }
 
 void sim_audit_init(struct sim_audit *audit, struct sim_archive *run)

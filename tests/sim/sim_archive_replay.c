@@ -358,6 +358,19 @@ static void check_last_point(struct restoring *restoring, const struct site *sit
     }
 }
 
+static void restore_published(struct restoring *restoring, const struct archive_point *point,
+                              sim_point_visitor *visit, void *context)
+{
+    const struct sim_archive *archive = restoring->archive;
+    ASSERT(point->number <= archive->births_count);
+    restoring->point =
+        (struct sim_point){.number = point->number, .birth = &archive->births[point->number - 1]};
+    take_parts(restoring, point);
+    if (is_well(restoring)) {
+        restore_point(restoring, visit, context);
+    }
+}
+
 uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *visit, void *context)
 {
     if (!archive->is_used) {
@@ -374,22 +387,25 @@ uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *vis
     sim_archiver_run(&audit);
     sim_audit_check_all(&audit);
     for (uint32_t i = 0; i < audit.count && is_well(restoring); i++) {
-        const struct archive_point *point = &audit.points[i].point;
-        ASSERT(point->number <= archive->births_count);
-        restoring->point = (struct sim_point){.number = point->number,
-                                              .birth = &archive->births[point->number - 1]};
-        take_parts(restoring, point);
-        if (is_well(restoring)) {
-            restore_point(restoring, visit, context);
-        }
+        restore_published(restoring, &audit.points[i].point, visit, context);
     }
     for (uint32_t i = 0; i < archive->labs_count; i++) {
         if (archive->is_complete && is_well(restoring)) {
             check_last_point(restoring, &restoring->sites[i]);
         }
         lab_image_deinit(&restoring->sites[i].image);
+        restoring->sites[i].image = (struct lab_image){.rows_count = 0};
     }
     const uint64_t count = restoring->points_count;
+    if (audit.stale.count > 0 && is_well(restoring)) {
+        sim_audit_add_stale(&audit);
+    }
+    for (uint32_t i = 0; i < audit.stale.count && is_well(restoring); i++) {
+        restore_published(restoring, &audit.stale.points[i], NULL, NULL);
+    }
+    for (uint32_t i = 0; i < archive->labs_count; i++) {
+        lab_image_deinit(&restoring->sites[i].image);
+    }
     sim_audit_deinit(&audit);
     mem_free(restoring);
     return count;

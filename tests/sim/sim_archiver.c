@@ -19,7 +19,7 @@
 #include "base/mem.h"
 #include "replica/shard/shards.h"
 
-enum { ROUNDS = 16, LAST_ROUNDS_MAX = 4, BATCH_POINTS = 8, UPLOAD_MS = 1000, ROUND_MS = 4000 };
+enum { ROUNDS = 16, LAST_ROUNDS_MAX = 4, UPLOAD_MS = 1000, ROUND_MS = 4000 };
 
 /* One site's log. */
 struct feed {
@@ -43,7 +43,7 @@ struct archiving {
     bool is_ending; /* it begins no further set */
     double now_ms;
     uint16_t tag;
-    struct archive_point batch[BATCH_POINTS];
+    struct archive_point batch[SIM_BATCH_POINTS];
     /* A restart loses this. */
     struct archiving_session {
         bool is_loaded;
@@ -336,7 +336,7 @@ static bool publish_points(struct archiving *self)
     for (;;) {
         struct archive_point first;
         uint32_t count = 0;
-        while (count < (self->audit->run->keeps_all ? 1 : BATCH_POINTS) &&
+        while (count < (self->audit->run->keeps_all ? 1 : SIM_BATCH_POINTS) &&
                publish_add_point(tracks, self->batch, &count)) {
         }
         struct track *unscanned = tracks_find_unscanned(tracks);
@@ -354,6 +354,11 @@ static bool publish_points(struct archiving *self)
             completes && first.number == tracks->pinned.number;
         while (!publish_batch(&self->archive, self->batch, count, completes ? &first : NULL)) {
             if (!survives(self)) {
+                /* To the next session, an archiver that has frozen here looks the same. */
+                struct sim_stale_batch *stale = &self->audit->stale;
+                memcpy(stale->points, self->batch, sizeof(self->batch));
+                stale->count = count;
+                stale->completing = completes ? first : (struct archive_point){.number = 0};
                 return true;
             }
         }

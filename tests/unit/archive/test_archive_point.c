@@ -83,3 +83,54 @@ UNIT_TEST(archive_point, only_a_sound_point_of_another_archiver_overtakes_a_sess
     CU_ASSERT(publish_is_overtaken(&archive, &earlier, NULL, 0, &is_overtaken) && !is_overtaken);
     sim_store_deinit(&store);
 }
+
+UNIT_TEST(archive_point, a_late_upload_does_not_bring_back_an_expired_set)
+{
+    struct sim_store store;
+    struct prng prng;
+    prng_init(&prng, 1);
+    struct archive archive = sim_store_init(&store, &prng);
+    struct archive_point later = sound;
+    struct archive_object oldest;
+    later.set = 2;
+    later.time_ms = 200;
+    CU_ASSERT(publish_batch(&archive, &later, 1, &later) &&
+              publish_batch(&archive, &sound, 1, &sound));
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
+    sim_store_deinit(&store);
+}
+
+static void put_point(struct archive *archive, uint64_t number, int64_t time_ms)
+{
+    struct archive_point point = sound;
+    point.number = number;
+    point.previous = number - 1;
+    point.time_ms = time_ms;
+    CU_ASSERT(archive_points_put(archive, &point, 1));
+}
+
+UNIT_TEST(archive_point, a_point_that_a_stale_one_hides_is_not_missing)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_point before;
+    struct archive_point after;
+    put_point(&archive, 5, 100);
+    put_point(&archive, 7, 200);
+    CU_ASSERT(archive_points_find(&archive, 150, &before, &after) &&
+              after.previous > before.number);
+    put_point(&archive, 6, 90);
+    CU_ASSERT(archive_points_find(&archive, 150, &before, &after) &&
+              after.previous == before.number);
+    sim_store_deinit(&store);
+}
+
+UNIT_TEST(archive_point, a_set_is_not_pinned_where_a_shard_was_idle_before_its_snapshot)
+{
+    struct track track = {.snapshots = {{.key = 7, .detail = 2}}, .snapshots_count = 1};
+    struct tracks tracks = {.first = &track, .pinned = sound};
+    const struct archive_point completing = {.number = 6, .set = 2};
+    CU_ASSERT(tracks_first_of_set(&tracks, &completing).number == 6);
+    tracks.pinned.parts[1].idle_from = 7;
+    CU_ASSERT(tracks_first_of_set(&tracks, &completing).number == 5);
+}
