@@ -123,7 +123,8 @@ bool track_scan(struct tracks *tracks, struct track *track, const struct raft_en
         return false;
     }
     track->scanned++;
-    if (log_time_follow(&track->clock, entry) != 0) {
+    /* The entries before the first scanned one may hide clock steps that cancel each other. */
+    if (log_time_follow(&track->clock, entry) != 0 || track->step_index == 0) {
         track->step_index = entry->index;
     }
     if (header.batches_count > 0) {

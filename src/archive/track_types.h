@@ -30,7 +30,7 @@ struct track {
     int64_t changed_ms;      /* the stamp of the first commands after the last mark; 0: none */
     int64_t last_changed_ms; /* the stamp of the last commands; 0: none */
     struct log_time clock;   /* at the scanned index */
-    uint64_t step_index;     /* of the last scanned entry that shows a clock step; 0: none */
+    uint64_t step_index;     /* of the last scanned entry with a clock step, or else of the first */
     uint64_t cut;            /* of the newest point */
     /* A stamp less this is comparable with those of the other tracks, whatever the clocks show. */
     int64_t base_ms;

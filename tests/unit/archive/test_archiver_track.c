@@ -93,6 +93,23 @@ UNIT_TEST(archiver_track, a_point_waits_for_every_shard_and_for_decisions)
     CU_ASSERT_EQUAL(advance(), 0);
 }
 
+UNIT_TEST(archiver_track, a_clock_may_have_been_set_in_log_that_was_not_scanned)
+{
+    begin();
+    for (uint64_t number = 2; number <= 4; number++) {
+        const int64_t time_ms = 500 * (int64_t)number;
+        if (number == 4) {
+            tracks_sweep(&tracks, true);
+            first = add_track(0, 100);
+            second = add_track(1, 200);
+        }
+        mark(first, number - 1, number, time_ms);
+        mark(second, number - 1, number, time_ms);
+        CU_ASSERT_EQUAL(advance(), number);
+        CU_ASSERT_EQUAL(tracks.newest.stepped_ms == time_ms, number != 3);
+    }
+}
+
 UNIT_TEST(archiver_track, skips_what_a_shard_cannot_cut)
 {
     begin();
