@@ -87,11 +87,12 @@ static void print_step(struct printing *printing, int64_t step_ms)
 
 /* ---- Clocks ---- */
 
+/* A leg runs backwards if the shard whose clock is ahead stops dating the points. */
 static bool can_join(const struct archive_leg *leg, const struct archive_leg *next)
 {
     return leg->step_ms == 0 && next->step_ms == 0 && !leg->has_election && !next->has_election &&
            !leg->has_recorded_step && leg->is_skewed == next->is_skewed &&
-           leg->to_ms == next->from_ms;
+           leg->to_ms == next->from_ms && leg->span_ms >= 0 && next->span_ms >= 0;
 }
 
 static void add_leg(struct printing *printing, const struct timed_point *point,
@@ -178,7 +179,11 @@ static const char *find_ambiguity(const struct printing *printing, const struct 
         number = leg_search_take(search, stretch).is_hit ? stretch->number : number;
     }
     number = leg_search_take(search, end).is_hit ? UINT64_MAX : number;
-    if (!search->is_skewed && search->count == 0 && search->skip_ms != 0) {
+    /* A clock that was ahead may have skipped a time that the right clock has not reached yet. */
+    const bool is_unreached =
+        search->count == 1 && number == UINT64_MAX &&
+        !leg_search_is_within(search, end->from_ms, end->from_ms + ARCHIVE_GAP_MS + 1);
+    if (!search->is_skewed && (search->count == 0 || is_unreached) && search->skip_ms != 0) {
         return "the clock skipped these times";
     }
     if (!search->is_skewed && (search->count > 1 || search->repeats_in_leg)) {
