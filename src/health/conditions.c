@@ -259,11 +259,12 @@ static const char *find_role(const struct health_view *view, struct slice id)
 /* Lists the expected members that have a role. Returns whether a voter follows one of them. */
 static bool list_expected(struct health_check *check, const char *wanted)
 {
-    char ids[LIMIT_MEMBERS * LIMIT_NODE_NAME_BYTES];
+    char ids[LIMIT_MEMBERS * (LIMIT_NODE_NAME_BYTES + LIMIT_ADDRESS_BYTES)];
     bool precedes_voter = false;
     (void)info_text_value(check->info, "expected_members", ids, sizeof(ids));
     for (struct slice list = slice_of_string(ids); list.size > 0;) {
-        const struct slice id = slice_take_item(&list);
+        struct slice id = slice_take_item(&list);
+        id.size = strcspn((const char *)id.bytes, "=,");
         const char *role = find_role(check->view, id);
         if (strcmp(role, wanted) == 0) {
             add_to_list(&check->values[0], id);
@@ -283,7 +284,7 @@ bool health_if_member_missing(struct health_check *check)
     if (are_all_empty) {
         check->remedy =
             "the voters have no data; if these nodes are a standby that has it, " FAIL_OVER
-            "; otherwise start all nodes";
+            "; to start empty, run all nodes without data, including the standby";
     } else if (precedes_voter) { /* A deployment lists its standby last. */
         PUT(2, "%s", check->remedy);
         check->remedy =

@@ -9,10 +9,16 @@
  *
  * One that does not answer in time may still have data of its own. Nothing can tell that from here:
  * it stays apart, and says so when it comes. The option bootstrap-needs-all therefore waits for it.
+ *
+ * With that option, empty peers also ask their standbys, which are the expected members that have
+ * an address. No timeout replaces a standby's answer, because it may have the only copy of the
+ * data.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/logger.h"
+#include "base/node_id.h"
 #include "server/server_internal.h"
 
 enum {
@@ -23,9 +29,8 @@ enum {
     /* One that runs answers within this, and one that is silent is dialled again within that. */
     FOUNDING_ANSWER_MS = 1000,
     FOUNDING_REDIAL_MS = 5000,
-    /* Enough time for a leaderless node to start accepting unlisted peers, and for them to
-     * reconnect. */
-    FOUNDING_STANDBY_MS = 8000,
+    /* A missing standby is logged once in this many checks. */
+    STANDBY_LOG_CHECKS = 60,
 };
 
 /* What the others say, taken together. */
@@ -83,17 +88,26 @@ static struct survey take_survey(const struct server *server)
     return survey;
 }
 
-/* A standby has the data but is not in peers, so an empty node must wait for it to connect. */
-static bool expects_standby(const struct config *config)
+uint32_t server_founding_list_standbys(const struct server *server,
+                                       struct server_standby out[LIMIT_MEMBERS])
 {
-    if (!config->bootstrap_needs_all) {
-        return false;
-    }
+    const struct config *config = server->config;
     uint32_t count = 0;
-    for (struct slice ids = slice_of_string(config->expected_members); ids.size > 0; count++) {
-        (void)slice_take_item(&ids);
+    struct slice list =
+        slice_of_string(config->bootstrap_needs_all ? config->expected_members : "");
+    while (list.size > 0) {
+        const struct slice item = slice_take_item(&list);
+        struct server_standby *standby = &out[count];
+        (void)snprintf(standby->name, sizeof(standby->name), "%.*s", (int)item.size,
+                       (const char *)item.bytes);
+        char *equals = strchr(standby->name, '=');
+        if (equals != NULL) {
+            *equals = '\0';
+            standby->peer = (struct peer_net_peer){node_id_of_name(standby->name), equals + 1};
+            count += raft_configuration_find(&server->bootstrap, standby->peer.id) == NULL;
+        }
     }
-    return count > config->members_count;
+    return count;
 }
 
 /* ---- Before the replica is created ---- */
@@ -121,8 +135,10 @@ bool server_founding_choose(struct server *server, struct server_data *data)
     } else if (server->bootstrap.members_count == server->config->members_count) {
         log->bootstrap = server->bootstrap; /* A list that was put right since counts. */
     }
-    founding->is_open = log->bootstrap.members_count > 1 || founding->is_marked ||
-                        (!founding->is_settled && expects_standby(server->config));
+    struct server_standby standbys[LIMIT_MEMBERS];
+    founding->is_open =
+        log->bootstrap.members_count > 1 || founding->is_marked ||
+        (!founding->is_settled && server_founding_list_standbys(server, standbys) > 0);
     founding->is_held = founding->is_open && !founding->is_settled;
     return true;
 }
@@ -150,6 +166,7 @@ static void join(struct server *server, const struct raft_member *member)
     logger_log(LOGGER_NOTICE, "%s at %s already belongs to a cluster: joining that cluster",
                member->name, member->raft_address);
     server->founding.is_settled = true;
+    server->founding.standby_checks = 0;
     replica_forget_founders(server->loop.replica);
     server_join_begin(server);
 }
@@ -177,14 +194,66 @@ static void log_waiting(struct server *server, const struct raft_member *missing
     }
 }
 
+static bool is_standby_empty(struct server *server, const struct server_standby *standby)
+{
+    struct server_founding *founding = &server->founding;
+    switch (peer_net_get_answer(server->peers, standby->peer.id).standing) {
+    case PEER_BLANK:
+    case PEER_SEEKS:
+        return !founding->is_marked;
+    case PEER_OWNS_US:
+    case PEER_DISOWNS:
+        if (!founding->is_marked) {
+            logger_log(LOGGER_WARNING,
+                       "the standby %s has data, so this node will not bootstrap an empty cluster. "
+                       "To fail over or to discard that data, see docs/standby.md",
+                       standby->name);
+            set_mark(server);
+        }
+        break;
+    case PEER_UNHEARD:
+    case PEER_SILENT:
+        if (founding->standby_checks % STANDBY_LOG_CHECKS == 2 && !founding->is_marked) {
+            logger_log(
+                LOGGER_WARNING,
+                "the standby %s is not responding at %s and may have data, so this node waits "
+                "for it. Start it, or remove it from expected-members (see docs/standby.md)",
+                standby->name, standby->peer.address);
+        }
+        break;
+    }
+    return false;
+}
+
+/* Standbys become peers only after all voters have proved empty. Otherwise a standby of the old
+ * cluster could claim this node before a restored voter does. */
+static bool are_standbys_empty(struct server *server)
+{
+    struct server_founding *founding = &server->founding;
+    if (server->loop.now_ms < founding->standby_check_ms) {
+        return false;
+    }
+    founding->standby_check_ms = server->loop.now_ms + FOUNDING_ANSWER_MS;
+    struct server_standby standbys[LIMIT_MEMBERS];
+    const uint32_t count = server_founding_list_standbys(server, standbys);
+    bool are_empty = true;
+    for (uint32_t i = 0; i < count; i++) {
+        are_empty &= is_standby_empty(server, &standbys[i]);
+    }
+    if (!are_empty || founding->standby_checks > 0) {
+        founding->standby_checks = are_empty ? 0 : founding->standby_checks + 1;
+        server_sync_peers(server); /* The option may have changed since the last check. */
+    }
+    return are_empty;
+}
+
 static void found(struct server *server, const struct survey *survey)
 {
     if (survey->missing != NULL && server->config->bootstrap_needs_all) {
         log_waiting(server, survey->missing);
         return;
     }
-    if (expects_standby(server->config) &&
-        server->loop.now_ms < server->founding.begun_ms + FOUNDING_STANDBY_MS) {
+    if (!are_standbys_empty(server)) {
         return;
     }
     server->founding.is_held = false;

@@ -62,7 +62,15 @@ struct server_founding {
     bool is_torn;    /* it was said that there are two clusters */
     bool is_waiting; /* it has logged that bootstrap-needs-all holds it */
     uint64_t begun_ms;
-    uint64_t silent_ms; /* when one was last seen that says nothing yet; 0: never */
+    uint64_t silent_ms;        /* when one was last seen that says nothing yet; 0: never */
+    uint32_t standby_checks;   /* failed checks; above 0, an empty node dials its standbys */
+    uint64_t standby_check_ms; /* the time of the next check */
+};
+
+/* An expected member that has an address, and is not in peers. */
+struct server_standby {
+    char name[LIMIT_NODE_NAME_BYTES + LIMIT_ADDRESS_BYTES]; /* followed by peer.address */
+    struct peer_net_peer peer;
 };
 
 /* Until the node is there; see server_starting.c. */
@@ -260,6 +268,9 @@ void server_disk_guard_files(struct server *server);
 bool server_founding_choose(struct server *server, struct server_data *data);
 void server_founding_begin(struct server *server);
 void server_founding_turn(struct server *server);
+/* Lists the standbys that must be empty before this node bootstraps, and returns their number. */
+uint32_t server_founding_list_standbys(const struct server *server,
+                                       struct server_standby out[LIMIT_MEMBERS]);
 
 /* server_moved.c: addresses that the options say and the log does not: this node's, at its start
  * and when is_moved says so, and those of others that are not reached, once a second. */

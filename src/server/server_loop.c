@@ -120,7 +120,8 @@ static void serve_clients(struct server *server)
 void server_sync_peers(struct server *server)
 {
     const struct raft_configuration *configuration = replica_configuration(server->loop.replica);
-    struct peer_net_peer peers[LIMIT_MEMBERS];
+    struct peer_net_peer peers[2 * LIMIT_MEMBERS];
+    struct server_standby standbys[LIMIT_MEMBERS];
     uint32_t count = 0;
     if (server_is_joining(server)) {
         server_join_begin(server);
@@ -132,6 +133,11 @@ void server_sync_peers(struct server *server)
     }
     struct replica_status status;
     replica_get_status(server->loop.replica, &status);
+    if (server->founding.standby_checks > 0 && status.raft.last_index == 0) {
+        for (uint32_t i = server_founding_list_standbys(server, standbys); i-- > 0;) {
+            peers[count++] = standbys[i].peer;
+        }
+    }
     peer_net_set_has_log(server->peers, status.raft.last_index > 0);
     peer_net_set_cluster_id(server->peers, status.cluster_id);
     peer_net_set_level(server->peers, status.level);

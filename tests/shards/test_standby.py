@@ -165,7 +165,7 @@ def test_voters_that_lost_their_data_start_no_cluster_beside_the_standby(new_clu
     for node in lost:
         shutil.rmtree(node.data)
         node.log_file.unlink()
-        node.start("--expected-members=" + ",".join(each.name for each in (*lost, learner)))
+        node.start("--expected-members=" + ",".join(each.name for each in (*lost, learner)) + f"=127.0.0.1:{learner.raft}")
     wait_until("the voters decide", lambda: all(
         (node.data / "joins").exists() or "became leader" in node.log_file.read_text() or "follows" in node.log_file.read_text() for node in lost))
     assert all((node.data / "joins").exists() for node in lost)

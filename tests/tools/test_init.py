@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.cluster import DIES_WITH_PARENT, environment, quorumctl, wait_until
+from lib.cluster import DIES_WITH_PARENT, Cluster, environment, free_port, quorumctl, wait_until
 
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 only_files = pytest.mark.one_topology(0, "it starts no node")
@@ -32,9 +32,8 @@ def loopback_hosts() -> list[str]:
 
 
 @contextmanager
-def running(build: Path, place: Path, hosts: list[str], shards: int):
+def started(build: Path, place: Path, hosts: list[str], shards: int, *options: str):
     """Yields the processes of a deployment. Each machine is a loopback address, so its nodes bind only that."""
-    profile = {"QUORUMCTL_PROFILE": str(place / "profile")}
     with ExitStack() as stack:
         nodes = []
         for host in hosts:
@@ -44,9 +43,16 @@ def running(build: Path, place: Path, hosts: list[str], shards: int):
                 (folder / f"{shard}.conf").write_text(text)
                 nodes.append(stack.enter_context(subprocess.Popen(
                     [*DIES_WITH_PARENT, build / "quorum", folder / f"{shard}.conf", "--bind", host, "--disk-reserve=0",
-                     "--data", folder / f"data-{shard}"], env=environment())))
+                     "--data", folder / f"data-{shard}", *options], env=environment())))
                 stack.callback(nodes[-1].kill)
-        wait_until("the shards have slots", lambda: quorumctl(build, "rebalance", "--wait-for-shards", shards, **profile).returncode == 0)
+        yield nodes
+
+
+@contextmanager
+def running(build: Path, place: Path, hosts: list[str], shards: int):
+    with started(build, place, hosts, shards) as nodes:
+        wait_until("the shards have slots",
+                   lambda: quorumctl(build, "rebalance", "--wait-for-shards", shards, "--profile", place / "profile").returncode == 0)
         yield nodes
 
 
@@ -242,24 +248,65 @@ def run_installation_step(build: Path, folder: Path, step: str, is_active: bool)
     return subprocess.run(["sh", "-c", script, folder / "install.sh"], capture_output=True, text=True, check=False)
 
 
-def test_the_installation_starts_no_voter_beside_a_standby_with_its_own_cluster(build, tmp_path, shards):
-    voter, standby, _ = loopback_hosts()
-    old, new = tmp_path / "old", tmp_path / "new"
-    init(build, old, voter, "--shards", shards)
-    init(build, old, "add-standby", standby)
-    shutil.copytree(old, new)
-    init(build, new, "fail-over")
+@pytest.mark.parametrize("count", [1, 2])
+def test_voters_bootstrap_only_beside_an_empty_standby(build, tmp_path, shards, count):
+    standby, *voters = loopback_hosts()[:count + 1]
+    init(build, tmp_path, *voters, "--shards", shards)
+    init(build, tmp_path, "add-standby", standby)
+    log = tmp_path / "log"
+    log.touch()
 
-    def check() -> subprocess.CompletedProcess[str]:
-        return run_installation_step(build, old / "machines" / voter, "check_standbys", is_active=False)
-    assert check().returncode == 0
-    with running(build, new, [standby], shards):
-        refusal = check()
-        assert refusal.returncode == 1 and "init fail-over" in refusal.stderr
+    def control(*words: object) -> subprocess.CompletedProcess[str]:
+        return quorumctl(build, *words, "--profile", tmp_path / "profile")
+
+    def await_decision(text: str) -> None:
+        wait_until("the voters decide", lambda: log.read_text().count(text) >= count * shards or "became leader" in log.read_text())
+        assert "became leader" not in log.read_text()
+
+    with running(build, tmp_path, [*voters, standby], shards):
         for shard in range(shards):
-            wait_until("the standby lists the voter", lambda: quorumctl(
-                build, "add", voter, f"{voter}:{9001 + shard}", "--learner", "-h", standby, "-p", 6379 + shard, "--profile", new / "profile").returncode == 0)
-        assert check().returncode == 0
+            wait_until("the standby has joined", lambda: control("ping", "--ready", "-h", standby, "-p", 6379 + shard).returncode == 0)
+    for data in list(tmp_path.glob("machines/*/data-*")):
+        if data.parent.name == standby:
+            assert quorumctl(build, "recover", data, "--yes").returncode == 0
+        else:
+            shutil.rmtree(data)
+    with started(build, tmp_path, voters, shards, f"--logfile={log}"):
+        await_decision(f"the standby {standby} is not responding")
+        assert f"not members: {standby}; the voters have no data" in " ".join(control("doctor").stdout.split())
+        with started(build, tmp_path, [standby], shards):
+            await_decision(f"the standby {standby} has data")
+
+
+@pytest.mark.one_topology(1, "it checks one data directory")
+def test_the_installation_tells_unfinished_files_from_damaged_ones(build, tmp_path):
+    init(build, tmp_path, "a")
+
+    def is_empty(data: Path, name: str) -> bool:
+        """The copy runs as the test's user, on free ports."""
+        step = f"""chown() {{ :; }}
+            unshare() {{ shift 7; exec "$@" --bind 127.0.0.1 --port {free_port()} --redis 0 --http 0; }}
+            is_empty {data} {name}"""
+        return run_installation_step(build, tmp_path / "machines/a", step, is_active=False).returncode == 0
+
+    with Cluster(build, 1) as cluster:
+        [node] = cluster.nodes
+        node.ask("SET", "key", 1)
+        node.kill()
+        for flush in (1, 2, 5, 7):  # These interrupt the creation of state.db, raft.db and its tables.
+            [new] = cluster.prepare(joins=False)
+            new.name = "custom"
+            new.wrapper = ["strace", "-fo/dev/null", f"--inject=fdatasync:signal=KILL:when={flush}"]
+            new.start("--peers", "")
+            wait_until("the node is killed", lambda: not new.is_running())
+            assert (new.data / "state.db").exists() and is_empty(new.data, new.name), flush
+        assert not is_empty(node.data, node.name)
+        (node.data / "raft.db").write_bytes(b"damage" * 1000)
+        assert not is_empty(node.data, node.name)
+        (node.data / "raft.db").write_bytes(b"")
+        assert not is_empty(node.data, node.name)
+        (node.data / "raft.db").unlink()
+        assert not is_empty(node.data, node.name)
 
 
 def test_a_restore_can_be_repeated_on_machines_that_follow_the_first(build, tmp_path, shards):

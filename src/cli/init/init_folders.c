@@ -108,7 +108,12 @@ static void put_expectations(struct job *job, uint32_t shard)
                       init_plan_count_shards(plan),
                       plan->archive[0] == '\0' ? 0 : min_u32(ARCHIVERS, plan->machines_count));
     for (uint32_t i = 0; i < init_plan_count_members(plan, shard); i++) {
-        buf_append_format(out, "%s%s", i == 0 ? "" : ",", init_plan_member(plan, shard, i)->id);
+        const struct init_machine *member = init_plan_member(plan, shard, i);
+        buf_append_format(out, "%s%s", i == 0 ? "" : ",", member->id);
+        if (member->is_standby) {
+            buf_append_byte(out, '=');
+            init_machine_put_address(member, INIT_RAFT_PORT + shard, out);
+        }
     }
     buf_append_byte(out, '\n');
 }
@@ -204,12 +209,6 @@ static void write_variables(struct job *job, const struct init_machine *machine)
     buf_append_format(out, "REMOVED_SHARDS=\"");
     for (uint64_t left = init_plan_removed_shards(plan); left != 0; left &= left - 1) {
         buf_append_format(out, " %d", __builtin_ctzll(left));
-    }
-    buf_append_format(out, "\"\nSTANDBYS=\"");
-    for (uint32_t i = 0; i < plan->machines_count; i++) {
-        if (plan->machines[i].is_standby) {
-            buf_append_format(out, " %s", plan->machines[i].host);
-        }
     }
     buf_append_format(out, "\"\n");
     save_text(job, "machine.env");

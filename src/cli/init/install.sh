@@ -13,8 +13,8 @@
 # another node that has data, the script changes nothing, and prints how to move the data.
 #
 # machine.env sets REVISION, HOST, ID, SHARDS (those on this machine), SHARDS_COUNT (of the cluster), MEMORY
-# (bytes for all nodes; 0: by the machine's), ARCHIVES (whether the archiver runs here), REMOVED_SHARDS,
-# RESTORED_SHARDS (those that begin on this machine after a restore) and STANDBYS (their hosts).
+# (bytes for all nodes; 0: by the machine's), ARCHIVES (whether the archiver runs here), REMOVED_SHARDS
+# and RESTORED_SHARDS (those that begin on this machine after a restore).
 # shellcheck disable=SC1091,SC2153 # the variables of machine.env and archive.env
 set -eu
 
@@ -69,7 +69,7 @@ node_files() { # data directory, action of find...
 # Only a replay of the log shows whether keys remain, so this starts a copy of the node without a
 # network. That needs no password, and leaves the node alone. Any doubt counts as data, as do files
 # of over 256 MB, and other members, without which the copy never becomes ready.
-is_empty() ( # data directory
+is_empty() ( # data directory, configured ID of its node
     [ -e "$1/raft.db" ] || [ -e "$1/state.db" ] || exit 0
     node_files "$1" -printf '%s\n' | awk '{ sum += $1 } END { exit (sum > 256e6) }' || exit
     copy=$(mktemp -d /tmp/quorum-install.XXXXXX) || exit
@@ -81,9 +81,10 @@ is_empty() ( # data directory
         node_files "$1" -exec cp -t "$copy" {} + && [ "$before" = "$(node_files "$1" -printf '%p %s %T@\n')" ] && break
         [ "$try" != 10 ] && rm -f "$copy"/* && sleep 0.3 || exit
     done
-    name=$("$quorumctl" verify "$copy" | sed -n 's/^raft.db: node \([^,]*\),.*/\1/p')
-    [ -n "$name" ] && chown -R quorum: "$copy" || exit
-    unshare --net setpriv --reuid quorum --regid quorum --clear-groups env -i "${quorumctl%ctl}" --id "$name" \
+    # The log has no ID if the node was killed while creating it. A damaged copy does not start.
+    name=$("$quorumctl" verify "$copy" 2>/dev/null | sed -n 's/^raft.db: node \([^,]*\),.*/\1/p')
+    chown -R quorum: "$copy" || exit
+    unshare --net setpriv --reuid quorum --regid quorum --clear-groups env -i "${quorumctl%ctl}" --id "${name:-$2}" \
         --data "$copy" --peers '' --bind 0.0.0.0 --unixsocket "$copy/socket" --disk-reserve 0 >/dev/null 2>&1 &
     node=$!
     for try in $(seq 100); do
@@ -162,12 +163,12 @@ check_other_nodes() {
         done
         [ "$is_replaced" = yes ] || continue
         data=$(cd / && realpath -m "$(option data)")
-        is_empty "$data" || refuse_service "$service" "$file" "$data"
+        is_empty "$data" "$(option id)" || refuse_service "$service" "$file" "$data"
         checked=$checked:$data
     done
     find_other_directories | sort -u | while read -r data; do
         case $checked: in *":$data:"*) continue ;; esac
-        is_empty "$data" || fail "a node has data in $data, or cannot be shown to be empty. An empty node would replace it, so nothing was changed.
+        is_empty "$data" node-1 || fail "a node has data in $data, or cannot be shown to be empty. An empty node would replace it, so nothing was changed.
 To move the data, run 'quorumctl export FILE' while that node runs, stop it, and move its files away. After the installation, run 'quorumctl import FILE'. See docs/install.md."
     done
 }
@@ -318,28 +319,9 @@ The settings for S3 are in the deployment's secrets/aws.env. After a change, run
 # ---- Other machines ----
 
 # Prints nothing if the node does not respond.
-status_of() { # host, shard
-    env -i "$quorumctl" status --json --profile $target/profile -h "$1" -p $((6379 + $2)) 2>/dev/null |
-        sed '/^  "shards": \[$/,/^  \]/d'
-}
-
 cluster_of() { # host, shard
-    status_of "$@" | sed -n 's/^  "cluster_id": "\(.*\)".*/id:\1/p'
-}
-
-# A standby keeps empty voters from bootstrapping by connecting to them. A recovered one no longer does.
-check_standbys() {
-    for shard in $SHARDS; do
-        voters=$(sed -n 's/^peers //p' "$target/$shard.conf" | tr , '\n' | sed 's/\(.*\)=.*/"id": "\1"/')
-        if [ -z "$voters" ] || systemctl --quiet is-active "quorum@$shard"; then continue; fi
-        for standby in $STANDBYS; do
-            status=$(status_of "$standby" "$shard")
-            if echo "$status" | grep -q '"last_index": [1-9]' && ! echo "$status" | grep -qF "$voters"; then
-                fail "the standby $standby has data in a cluster of its own. This machine would form a second cluster, so no node was started.
-To keep that data, run 'quorumctl init fail-over' and the commands that it prints, and see \"Go back\" in docs/standby.md. To discard it, run install.sh --set-aside on the standby."
-            fi
-        done
-    done
+    env -i "$quorumctl" status --json --profile $target/profile -h "$1" -p $((6379 + $2)) 2>/dev/null |
+        sed -n 's/^  "cluster_id": "\(.*\)".*/id:\1/p'
 }
 
 # Whether the node is empty, or in the cluster of another machine that restores its shard.
@@ -493,7 +475,6 @@ fi
 check_nodes
 stop_single_node
 copy_files
-check_standbys
 limit_memory
 [ "$ARCHIVES" = no ] || prepare_archiver
 [ $# = 0 ] || { shift && restore "$@"; }

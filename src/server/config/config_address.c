@@ -56,20 +56,6 @@ bool config_check_name(struct slice value, struct buf *reason)
     return true;
 }
 
-bool config_check_ids(struct slice value, struct buf *reason)
-{
-    for (int count = 1; value.size > 0; count++) {
-        if (count > LIMIT_MEMBERS) {
-            buf_append_format(reason, "a shard has at most %d members", LIMIT_MEMBERS);
-            return false;
-        }
-        if (!config_check_name(slice_take_item(&value), reason)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 bool config_check_zone(struct slice value, struct buf *reason)
 {
     if (!placement_is_zone(value)) {
@@ -228,6 +214,27 @@ bool config_check_join(struct slice value, struct buf *reason)
         buf_append_format(reason, "%u addresses; a cluster has at most %d nodes", count,
                           LIMIT_MEMBERS);
         return false;
+    }
+    return true;
+}
+
+bool config_check_ids(struct slice value, struct buf *reason)
+{
+    for (int count = 1; value.size > 0; count++) {
+        if (count > LIMIT_MEMBERS) {
+            buf_append_format(reason, "a shard has at most %d members", LIMIT_MEMBERS);
+            return false;
+        }
+        const struct slice item = slice_take_item(&value);
+        const uint8_t *equals = find(item, '=');
+        const size_t size = equals == NULL ? item.size : (size_t)(equals - item.bytes);
+        if (!config_check_name(slice_of(item.bytes, size), reason) ||
+            (equals != NULL &&
+             !check_target(slice_of(equals + 1, item.size - size - 1),
+                           "is a wildcard address; give the Raft address of the standby",
+                           reason))) {
+            return false;
+        }
     }
     return true;
 }

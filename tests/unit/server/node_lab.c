@@ -121,6 +121,7 @@ static void create_replica(struct server *server, struct server_data *data)
                  .entries = log->entries,
                  .entries_count = log->entries_count,
                  .commit_index = log->commit_index,
+                 .holds_founding = server->founding.is_held,
                  .seed = server->self_id},
         .incarnation = log->incarnation,
         .self = server->self_info,

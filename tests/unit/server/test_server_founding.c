@@ -185,6 +185,23 @@ UNIT_TEST(server_founding, a_node_between_two_clusters_joins_neither_and_never_f
     nodes_end();
 }
 
+UNIT_TEST(server_founding, a_node_waits_for_each_standby_as_long_as_it_is_expected)
+{
+    scene_begin();
+    struct node *node = node_create("a");
+    struct node *empty = node_create("empty");
+    node_start(node, format("bootstrap-needs-all yes\nexpected-members a,down=127.0.0.1:%u,%s",
+                            scene_free_port(), node_entry(empty)));
+    node_start(empty, format("join 127.0.0.1:%u", node->peer_port));
+    TURN_UNTIL(standing(node, empty) == PEER_SEEKS);
+    CU_ASSERT(holds_back_at(node, HOUR_MS));
+    EXPECT_TEXT(node_set(node, "expected-members a,b="), "-ERR...");
+    EXPECT_TEXT(node_set(node, "expected-members a,b=x\r\ny:1"), "-ERR...");
+    EXPECT_TEXT(node_set(node, format("expected-members a,%s", node_entry(empty))), "+OK\r\n");
+    CU_ASSERT_FALSE(holds_back_at(node, 2ULL * HOUR_MS));
+    nodes_end();
+}
+
 /* ---- The option join ---- */
 
 UNIT_TEST(server_founding, join_asks_the_first_address_at_which_another_node_answers)
