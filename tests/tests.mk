@@ -138,7 +138,7 @@ $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c
 sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3] [COLD=1 or LIVENESS=1]
 	+@$(MAKE_SIM) $(SIM_BUILD)/simulator
 	@SEED=$(SEED) SEEDS=$(SEEDS) JOBS=$(JOBS) HISTORY=$(HISTORY) CLOCKS=$(CLOCKS) COLD=$(COLD) $(call by_shards,WITH_SHARDS=1) \
-	    LIVENESS=$(LIVENESS) $(SIM_BUILD)/simulator
+	    LIVENESS=$(LIVENESS) ARCHIVES=$(ARCHIVES) $(SIM_BUILD)/simulator
 
 # The storage code on a simulated disk: its own file calls and waits are wrapped by the linker.
 comma := ,

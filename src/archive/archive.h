@@ -4,6 +4,7 @@
  *     cluster-ID/                    ID: the Raft group of shard 0
  *         points/.../...             restorable points (archive_point.h)
  *         sets/...                   the first point of each full set of snapshots
+ *         kept/...                   a note that names the oldest set that retention has kept
  *         expiring/...               a note while retention deletes (archive_retention.h)
  *         backups/...                ordinary backups, uploaded without --follow
  *         shard-NN-GROUP/
@@ -50,6 +51,7 @@ struct archive {
     const char *location;
     struct shard_id cluster;
     uint64_t listings;    /* of the folders of archive_tree.h, so far */
+    int64_t kept_from_ms; /* the key of the oldest set's point, as archive_sets_list saw it last */
     bool has_replaced_id; /* archive_settle_id has given a new ID to an archive that lost its own */
     enum store_outcome outcome;
     char error[ARCHIVE_ERROR_BYTES];

@@ -91,7 +91,7 @@ static void add_lags(struct archive_lags *lags, const struct archive_leg *leg,
     const struct time_range times = {leg->from_ms, end_of(leg)};
     const uint64_t punctual = timed_point_punctual_shards(later);
     /* A reused part does not show how far the log of shard 0 has come. */
-    const int64_t passed_ms = archive_point_reuses_first(&later->point) ? 0 : later->earliest_ms;
+    int64_t passed_ms = archive_point_reuses_first(&later->point) ? 0 : later->earliest_ms;
     widen(&lags->open, times);
     lags->stepped = leg->step_ms != 0 ? lags->open : lags->stepped;
     for (uint32_t at = 0; at < point->point.count; at++) {
@@ -99,8 +99,17 @@ static void add_lags(struct archive_lags *lags, const struct archive_leg *leg,
         if (timed_point_is_late(point, at)) {
             widen(&lags->shards[shard].open, times);
         }
-        if ((punctual >> shard & 1) == 0) {
+        lags->shards[shard].unpassed = (struct time_range){
+            point->has_marks ? log_time_now(&point->marks[at]) : times.from_ms, times.to_ms + 1};
+    }
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        struct time_range *unpassed = &lags->shards[shard].unpassed;
+        if (!is_empty(*unpassed) && (punctual >> shard & 1) == 0) {
             add_range(lags, UINT64_MAX, lags->stepped.from_ms, lags->stepped.to_ms);
+        }
+        unpassed->from_ms += leg->span_ms;
+        if (!is_empty(*unpassed) && archive_point_part(&later->point, shard) == NULL) {
+            passed_ms = earlier_of(passed_ms, unpassed->from_ms);
         }
     }
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
@@ -230,7 +239,8 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
 {
     const struct archive_leg leg = archive_leg_of(point, later);
     bool is_read = true;
-    if (leg.span_ms > ARCHIVE_GAP_MS && later->point.previous == point->point.number) {
+    if ((leg.span_ms > ARCHIVE_GAP_MS || later->point.gap_ms != 0) &&
+        later->point.previous <= point->point.number) {
         int64_t covered_ms;
         is_read = archive_leg_find_cover(archive, point, later, &covered_ms) ||
                   archive_is_damaged(archive);

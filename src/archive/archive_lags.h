@@ -28,8 +28,10 @@ struct archive_lags {
     struct time_range open;
     struct time_range stepped; /* the open times whose points precede a clock step */
     struct shard_lag {
-        struct time_range open;   /* the open times at whose points its mark was late */
-        struct time_range late;   /* such times, for as long as its further marks are late */
+        struct time_range open; /* the open times at whose points its mark was late */
+        struct time_range late; /* such times, for as long as its further marks are late */
+        /* The times of its points that its clock has yet to pass, also while points omit it. */
+        struct time_range unpassed;
         uint64_t legs;            /* the number of those marks */
         int64_t repeats_to_ms;    /* the time reached before its clock was set back */
         uint64_t step_number;     /* of the point after that step */

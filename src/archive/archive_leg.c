@@ -22,8 +22,9 @@ struct archive_leg archive_leg_of(const struct timed_point *point, const struct 
     leg.span_ms = later != NULL && leg.step_ms != 0
                       ? later->marks[0].stamp_ms - point->marks[0].stamp_ms
                       : leg.to_ms - leg.from_ms;
-    /* The first point keeps its own time, even if the step came in the same millisecond. */
-    leg.span_ms += leg.step_ms != 0 && leg.span_ms == 0;
+    /* The first point keeps its own time, even if the step came in the same millisecond, or the leg
+     * runs backwards. */
+    leg.span_ms = leg.span_ms < (leg.step_ms != 0) ? 1 : leg.span_ms;
     return leg;
 }
 
@@ -95,7 +96,7 @@ static bool lags_at_time(struct leg_search *search, const struct archive_leg *le
 {
     const int64_t from_ms = leg->from_earliest_ms;
     const int64_t to_ms = leg->to_earliest_ms;
-    const bool lags = search->may_repeat && leg->from_ms - from_ms > LOG_TIME_STEP_MS;
+    const bool lags = search->may_repeat && archive_leg_lags(leg);
     if (leg->step_ms == 0) {
         return (lags || leg->is_skewed) && leg_search_is_within(search, from_ms, to_ms);
     }

@@ -28,6 +28,12 @@ struct archive_leg {
     bool is_skewed;
 };
 
+/* Whether a shard's mark is late at the leg's first point. */
+static inline bool archive_leg_lags(const struct archive_leg *leg)
+{
+    return leg->from_ms - leg->from_earliest_ms > LOG_TIME_STEP_MS;
+}
+
 /* If later is NULL, the leg follows the newest point, and has no end. */
 struct archive_leg archive_leg_of(const struct timed_point *point, const struct timed_point *later);
 

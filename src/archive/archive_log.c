@@ -148,13 +148,20 @@ bool archive_segment_load(struct archive *archive, const struct archive_group *g
            archive_damaged(archive, name, "holds another part of a log than its name says");
 }
 
+static bool keep_earliest(void *context, const struct archive_object *object)
+{
+    struct archive_object *earliest = context;
+    *earliest = object->detail < earliest->detail ? *object : *earliest;
+    return true;
+}
+
 bool archive_segment_list_next(struct archive_cursor *cursor, uint64_t index,
                                struct archive_object *out)
 {
-    struct archive_object cover;
     bool has_next = archive_cursor_next(cursor, out);
-    if (has_next && out->detail > index + 1 &&
-        archive_cursor_find_cover(cursor, out->detail, &cover)) {
+    if (has_next && out->detail > index + 1) {
+        struct archive_object cover = *out;
+        has_next = archive_cursor_look_ahead(cursor, keep_earliest, &cover);
         /* A shorter segment that continues the log will do too. */
         while (has_next && out->detail > max_u64(cover.detail, index + 1) &&
                out->key <= cover.key) {

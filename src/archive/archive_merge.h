@@ -2,7 +2,7 @@
  *
  * The result is an ordinary object of its kind, so a crash at any moment only leaves objects that
  * overlap, which the next merge removes. Any subset of the parts may remain, so a reader that meets
- * a hole looks for the result (archive_cursor_find_cover). These rules keep the data safe from a
+ * a hole looks for the result (archive_cursor_look_ahead). These rules keep the data safe from a
  * second archiver, and from readers' stale listings:
  *
  * - An object is deleted only after a strictly larger one with its contents was read back. No two

@@ -105,6 +105,21 @@ static bool check_cover(struct archive_moment *moment, const struct hit *hit)
 
 /* ---- Between the points of one shard ---- */
 
+/* Follows the clock to the entry. False: it has a step that no point shows yet. Such a step does
+ * not count for the times that quorumctl times lists, because that command cannot know of it. */
+static bool follow_clock(const struct archive_moment *moment, struct log_time *time,
+                         const struct raft_entry *entry)
+{
+    struct log_time next = *time;
+    if (log_time_follow(&next, entry) != 0 && moment->newest->number != 0 &&
+        time->mark >= moment->newest->number &&
+        (moment->after.point.number != 0 || moment->until_ms == moment->before.point.clock_ms)) {
+        return false;
+    }
+    *time = next;
+    return true;
+}
+
 static bool search_log(const struct archive_moment *moment, struct log_search *out)
 {
     const struct archive_part *part = &moment->before.point.parts[0];
@@ -119,7 +134,10 @@ static bool search_log(const struct archive_moment *moment, struct log_search *o
     while ((log.index <= step_until || log.index == part->cut ||
             log_time_now(&time) <= moment->until_ms) &&
            (step = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
-        (void)log_time_follow(&time, &log.current.entry);
+        if (!follow_clock(moment, &time, &log.current.entry)) {
+            step = ARCHIVE_LOG_END;
+            break;
+        }
         log_search_take(out, &time, &log.current.entry);
         if (out->count > 0 && log.index > step_until) {
             break;
@@ -181,17 +199,18 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
     struct log_search entries = {.until_ms = moment->until_ms};
     struct log_hit first = {.index = 0};
     bool is_read = true;
+    bool continues = true;
     archive_cursor_begin(&cursor, &tree, index + 1);
-    while (is_read && (time.mark <= mark || log_time_now(&time) <= moment->until_ms) &&
+    while (is_read && continues && (time.mark <= mark || log_time_now(&time) <= moment->until_ms) &&
            archive_segment_list_next(&cursor, index, &object)) {
         archive_cursor_prefetch(&cursor, UINT64_MAX);
         const bool is_loaded = archive_segment_load_listed(&cursor, group, &object, &segment);
         is_read = is_loaded || archive_is_damaged(archive);
         ARCHIVE_HINT(archive, add_progress, object.size);
-        while (is_loaded && archive_segment_next(&segment, &entry)) {
-            if (entry.entry.index > index) {
+        while (is_loaded && continues && archive_segment_next(&segment, &entry)) {
+            if (entry.entry.index > index &&
+                (continues = follow_clock(moment, &time, &entry.entry))) {
                 index = entry.entry.index;
-                (void)log_time_follow(&time, &entry.entry);
                 log_search_take(&entries, &time, &entry.entry);
                 first = first.index == 0 ? entries.last : first;
             }

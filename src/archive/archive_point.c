@@ -4,9 +4,13 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/mem.h"
 #include "wire/shard/shard_mark.h"
 
 enum { KIND = ARCHIVE_POINTS_KIND };
+
+/* How far the keys that two archivers give one number can differ, unless a clock is wrong. */
+enum { RIVAL_MS = 2000 };
 
 const struct archive_part *archive_point_part(const struct archive_point *point, uint32_t number)
 {
@@ -222,27 +226,72 @@ bool archive_set_load(struct archive *archive, const struct archive_object *obje
     return is_loaded;
 }
 
-bool archive_set_find_oldest(struct archive *archive, struct archive_object *out)
+bool archive_sets_list(struct archive *archive, struct archive_sets *out)
 {
+    const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_KEPT, NULL);
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
     struct archive_cursor cursor;
-    *out = (struct archive_object){.key = 0};
+    struct archive_object kept;
+    struct archive_object set;
+    *out = (struct archive_sets){.count = 0};
+    if (!archive_tree_find_last(&notes, UINT64_MAX, &kept)) {
+        return false;
+    }
     archive_cursor_begin(&cursor, &tree, 0);
-    return archive_cursor_next(&cursor, out) || !cursor.has_failed;
+    while (archive_cursor_next(&cursor, &set)) {
+        /* The note hides the earlier sets only while its own set exists. */
+        out->count = set.key == kept.key && set.detail == kept.detail ? 0 : out->count;
+        if (out->count == 0 || set.key > out->items[out->count - 1].key) {
+            out->items = mem_grow(out->items, out->count, &out->capacity, sizeof(set));
+            out->items[out->count++] = set;
+        }
+    }
+    archive->kept_from_ms = out->count == 0 ? 0 : (int64_t)out->items[0].detail;
+    return !cursor.has_failed;
+}
+
+bool archive_set_find_oldest(struct archive *archive, struct archive_object *out)
+{
+    struct archive_sets sets;
+    const bool is_listed = archive_sets_list(archive, &sets);
+    *out = sets.count == 0 ? (struct archive_object){.key = 0} : sets.items[0];
+    mem_free(sets.items);
+    return is_listed;
 }
 
 /* ---- Reading points in order ---- */
 
+struct open_manifest {
+    struct archive_object object;
+    struct buf bytes;
+    struct bytes_reader reader;
+    struct archive_point next;
+};
+
 void archive_points_begin(struct archive_points *points, struct archive *archive, int64_t time_ms)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
-    *points = (struct archive_points){.from_ms = time_ms};
+    *points = (struct archive_points){.ahead_key_max = UINT64_MAX};
     archive_cursor_begin(&points->cursor, &tree, (uint64_t)time_ms);
+}
+
+static void close_manifests(struct archive_points *points, uint64_t key_end)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < points->count; i++) {
+        if (points->manifests[i].object.key < key_end) {
+            buf_deinit(&points->manifests[i].bytes);
+        } else {
+            points->manifests[count++] = points->manifests[i];
+        }
+    }
+    points->count = count;
 }
 
 void archive_points_close(struct archive_points *points)
 {
-    buf_deinit(&points->bytes);
+    close_manifests(points, UINT64_MAX);
+    mem_free(points->manifests);
 }
 
 bool archive_points_load(const struct archive_tree *tree, const struct archive_object *object,
@@ -271,101 +320,108 @@ void archive_points_read_ends(struct bytes_reader reader, uint64_t *previous, ui
     }
 }
 
-static bool load_manifest(struct archive_points *points)
+static bool open_manifest(struct archive_points *points, const struct archive_object *object)
+{
+    for (uint32_t i = 0; i < points->count; i++) {
+        if (memcmp(&points->manifests[i].object, object, sizeof(*object)) == 0) {
+            return true;
+        }
+    }
+    struct open_manifest added = {.object = *object};
+    if (!archive_points_load(&points->cursor.tree, object, &added.bytes, &added.reader)) {
+        buf_deinit(&added.bytes);
+        return false;
+    }
+    points->manifests =
+        mem_grow(points->manifests, points->count, &points->capacity, sizeof(added));
+    points->manifests[points->count++] = added;
+    return true;
+}
+
+/* Damage in a manifest that only overlaps is reported when the cursor reaches it. */
+static bool open_overlapping(void *context, const struct archive_object *object)
+{
+    struct archive_points *points = context;
+    return object->detail > points->object.key || open_manifest(points, object) ||
+           archive_is_damaged(points->cursor.tree.archive);
+}
+
+static bool open_manifests(struct archive_points *points)
 {
     struct archive_cursor *cursor = &points->cursor;
-    points->has_sought_cover = false;
-    archive_cursor_prefetch(cursor, UINT64_MAX);
-    while (!archive_points_load(&cursor->tree, &points->object, &points->bytes, &points->reader)) {
+    close_manifests(points, points->object.key);
+    archive_cursor_prefetch(cursor, points->ahead_key_max);
+    while (!open_manifest(points, &points->object)) {
         if (!archive_cursor_replace(cursor, &points->object)) {
+            return false;
+        }
+    }
+    return archive_cursor_look_ahead(cursor, open_overlapping, points);
+}
+
+/* Of two points with one key, the one with more data comes first, and so hides the other. */
+static bool comes_first(const struct archive_point *a, const struct archive_point *b)
+{
+    const uint64_t pairs[][2] = {{(uint64_t)b->time_ms, (uint64_t)a->time_ms},
+                                 {a->number, b->number},
+                                 {a->set, b->set},
+                                 {a->count, b->count},
+                                 {a->parts[0].cut, b->parts[0].cut},
+                                 {a->previous, b->previous},
+                                 {b->is_lost, a->is_lost}};
+    for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
+        if (pairs[i][0] != pairs[i][1]) {
+            return pairs[i][0] > pairs[i][1];
+        }
+    }
+    return false;
+}
+
+/* An expired point does not hide a kept one. */
+static bool follows_current(const struct archive_points *points, const struct archive_point *point)
+{
+    const struct archive_point *current = &points->current;
+    const int64_t kept_from_ms = points->cursor.tree.archive->kept_from_ms;
+    return point->time_ms > current->time_ms &&
+           (point->number > current->number ||
+            (current->time_ms < kept_from_ms && point->time_ms >= kept_from_ms));
+}
+
+/* Moves next to the manifest's first point that can follow the current one. False: it has none. */
+static bool skip_past(const struct archive_points *points, struct open_manifest *manifest)
+{
+    while (!follows_current(points, &manifest->next)) {
+        if (bytes_left(&manifest->reader) == 0 || !decode(&manifest->reader, &manifest->next)) {
             return false;
         }
     }
     return true;
 }
 
-static bool may_follow_hole(const struct archive_points *points, const struct archive_point *point)
-{
-    return !points->has_sought_cover && point->previous > points->current.number &&
-           point->time_ms > points->from_ms;
-}
-
-/* Continues in a merged manifest that has the points before this one. False: there is no sound
- * one, and nothing has changed. If the store fails, this ends the reading instead. */
-static bool switch_to_cover(struct archive_points *points, const struct archive_point *point)
-{
-    struct archive_cursor *cursor = &points->cursor;
-    struct archive_object cover;
-    struct buf bytes = {0};
-    struct bytes_reader reader;
-    points->has_sought_cover = true;
-    if (archive_cursor_find_cover(cursor, (uint64_t)point->time_ms, &cover)) {
-        if (archive_points_load(&cursor->tree, &cover, &bytes, &reader)) {
-            buf_deinit(&points->bytes);
-            points->object = cover;
-            points->bytes = bytes;
-            points->reader = reader;
-            return true;
-        }
-        buf_deinit(&bytes);
-        cursor->has_failed = !archive_is_damaged(cursor->tree.archive);
-    }
-    if (cursor->has_failed) {
-        cursor->has_ended = true;
-        points->reader = bytes_reader_of(slice_of(NULL, 0));
-    }
-    return cursor->has_failed;
-}
-
-/* An overtaken archiver's point may have a later key than points of its standby with higher
- * numbers. Those are not missing: the reading has skipped them, or has begun after them. */
-static bool follows_hidden(const struct archive_points *points, const struct archive_point *point)
-{
-    struct archive archive = *points->cursor.tree.archive; /* A failure only leaves the hole. */
-    const struct archive_tree tree = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
-    struct archive_object object;
-    struct buf bytes = {0};
-    struct bytes_reader reader;
-    uint64_t unused;
-    uint64_t last = points->hidden_number;
-    if (last != point->previous && points->from_ms > 0 &&
-        archive_tree_find_last(&tree, (uint64_t)points->from_ms - 1, &object) && object.key != 0 &&
-        archive_points_load(&tree, &object, &bytes, &reader)) {
-        archive_points_read_ends(reader, &unused, &last);
-    }
-    buf_deinit(&bytes);
-    return last == point->previous;
-}
-
 bool archive_points_next(struct archive_points *points)
 {
-    struct archive_point point;
-    points->has_failed = false;
-    for (;;) {
-        while (bytes_left(&points->reader) > 0 && decode(&points->reader, &point)) {
-            if (point.number > points->current.number && point.time_ms > points->current.time_ms &&
-                !(may_follow_hole(points, &point) && switch_to_cover(points, &point))) {
-                if (points->current.number != 0 && point.previous > points->current.number &&
-                    follows_hidden(points, &point)) {
-                    point.previous = points->current.number;
-                }
-                points->current = point;
-                return true;
+    do {
+        const struct archive_point *best = NULL;
+        for (uint32_t i = 0; i < points->count; i++) {
+            struct open_manifest *manifest = &points->manifests[i];
+            if (skip_past(points, manifest) &&
+                (best == NULL || comes_first(&manifest->next, best))) {
+                best = &manifest->next;
             }
-            if (point.time_ms <= points->current.time_ms && point.number > points->hidden_number) {
-                points->hidden_number = point.number;
-            }
+        }
+        /* A manifest that is not open yet may have any later key. */
+        if (best != NULL && (uint64_t)best->time_ms <= points->object.key) {
+            points->current = *best;
+            points->has_failed = false;
+            return true;
         }
         if (!archive_cursor_next(&points->cursor, &points->object)) {
             points->has_failed = points->cursor.has_failed;
             return false;
         }
-        if (!load_manifest(points)) {
-            points->reader = bytes_reader_of(slice_of(NULL, 0));
-            points->has_failed = true;
-            return false;
-        }
-    }
+    } while (open_manifests(points));
+    points->has_failed = true;
+    return false;
 }
 
 bool archive_points_lack(struct archive *archive, int64_t after_ms, int64_t before_ms)
@@ -376,18 +432,30 @@ bool archive_points_lack(struct archive *archive, int64_t after_ms, int64_t befo
     return archive_damaged(archive, archive_tree_of(archive, ARCHIVE_POINTS, NULL).folder, what);
 }
 
-/* Reads from the manifest with that key until the time is passed. */
+/* Reads from the manifest with that key until the time is passed. Damage is no failure if a sound
+ * point up to the time follows it. */
 static bool read_around(struct archive *archive, int64_t from_ms, int64_t time_ms,
                         struct archive_point *before, struct archive_point *after)
 {
     struct archive_points points;
+    bool is_read = true;
+    *before = *after = (struct archive_point){.number = 0};
     archive_points_begin(&points, archive, from_ms);
-    while ((before->number == 0 || before->time_ms < time_ms) && after->number == 0 &&
-           archive_points_next(&points)) {
-        *(points.current.time_ms <= time_ms ? before : after) = points.current;
+    points.ahead_key_max = (uint64_t)time_ms;
+    while ((before->number == 0 || before->time_ms < time_ms) && after->number == 0) {
+        if (archive_points_next(&points)) {
+            *(points.current.time_ms <= time_ms ? before : after) = points.current;
+            is_read |= after->number == 0;
+            continue;
+        }
+        is_read &= !points.has_failed;
+        if (!points.has_failed || points.cursor.has_failed || !archive_is_damaged(archive) ||
+            points.object.key >= (uint64_t)time_ms) {
+            break;
+        }
     }
     archive_points_close(&points);
-    return !points.has_failed;
+    return is_read;
 }
 
 bool archive_points_find(struct archive *archive, int64_t time_ms, struct archive_point *before,
@@ -397,14 +465,20 @@ bool archive_points_find(struct archive *archive, int64_t time_ms, struct archiv
     struct archive_point unused;
     struct archive_object last;
     after = after == NULL ? &unused : after;
-    *before = *after = (struct archive_point){.number = 0};
     time_ms = time_ms < 0 ? 0 : time_ms;
-    /* An earlier manifest is read only if it is needed, because it may be damaged. */
-    bool is_read = read_around(archive, time_ms, time_ms, before, after);
-    if (!is_read || before->number != 0) {
-        return is_read;
+    /* The reading must begin early enough to meet any point that hides the result. */
+    for (int64_t from_ms = time_ms - 2 * RIVAL_MS;; from_ms = (int64_t)last.key - RIVAL_MS) {
+        if (!read_around(archive, from_ms < 0 ? 0 : from_ms, time_ms, before, after)) {
+            return false;
+        }
+        if (from_ms <= 0 || from_ms <= before->time_ms - RIVAL_MS) {
+            return true;
+        }
+        if (!archive_tree_find_last(&tree, (uint64_t)from_ms - 1, &last)) {
+            return false;
+        }
+        if (last.key == 0 || (int64_t)last.key < before->time_ms - RIVAL_MS) {
+            return true;
+        }
     }
-    after->number = 0;
-    return archive_tree_find_last(&tree, (uint64_t)time_ms, &last) &&
-           read_around(archive, (int64_t)last.key, time_ms, before, after);
 }

@@ -11,7 +11,12 @@
  * set back. The first point after such a step then begins a manifest, and its key follows that of
  * the point before it by 1. Later keys advance at half speed until the times have caught up.
  *
- * The manifests of two archivers may overlap. Points before that of the oldest set have expired.
+ * The store cannot refuse the late upload of an archiver that froze while its standby took over.
+ * The two may then give one number different keys and optional shards. The points of both are
+ * consistent, so readers merge all manifests by key, and skip each point whose number does not
+ * rise. A late upload therefore never makes a key select a lower number, or a point look missing.
+ *
+ * Points before that of the oldest set have expired.
  * The functions here take keys; archive_timeline.h deals with times.
  */
 #ifndef QUORUM_ARCHIVE_ARCHIVE_POINT_H
@@ -86,6 +91,16 @@ MUST_CHECK bool archive_points_put(struct archive *archive, const struct archive
 MUST_CHECK bool archive_set_put(struct archive *archive, const struct archive_point *point);
 MUST_CHECK bool archive_set_load(struct archive *archive, const struct archive_object *object,
                                  struct archive_point *out);
+
+/* The caller frees items, also after a failure. */
+struct archive_sets {
+    struct archive_object *items;
+    uint32_t count;
+    uint32_t capacity;
+};
+
+/* Lists one manifest for each set, oldest first. It omits late uploads of what has expired. */
+MUST_CHECK bool archive_sets_list(struct archive *archive, struct archive_sets *out);
 /* Its key is 0 if there is no set. Its detail is the time from which points are kept. */
 MUST_CHECK bool archive_set_find_oldest(struct archive *archive, struct archive_object *out);
 
@@ -101,13 +116,13 @@ void archive_points_read_ends(struct bytes_reader reader, uint64_t *previous, ui
 
 struct archive_points {
     struct archive_cursor cursor;
-    int64_t from_ms;
-    struct archive_object object; /* the manifest that is being read */
-    struct buf bytes;
-    struct bytes_reader reader;
+    uint64_t ahead_key_max;       /* manifests that begin later are not downloaded ahead */
+    struct archive_object object; /* the manifest that the cursor gave last */
+    /* That manifest, and the later ones that overlap it. */
+    struct open_manifest *manifests;
+    uint32_t count;
+    uint32_t capacity;
     struct archive_point current;
-    uint64_t hidden_number; /* the highest among the points that were skipped for their keys */
-    bool has_sought_cover;  /* for the manifest that the cursor gave last */
     bool has_failed;
 };
 

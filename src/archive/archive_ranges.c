@@ -87,12 +87,18 @@ static void print_step(struct printing *printing, int64_t step_ms)
 
 /* ---- Clocks ---- */
 
-/* A leg runs backwards if the shard whose clock is ahead stops dating the points. */
+/* A leg runs backwards if a shard with another clock joins or leaves the points. */
+static bool is_steady(const struct archive_leg *leg)
+{
+    return leg->step_ms == 0 && !leg->has_election && leg->from_ms <= leg->to_ms &&
+           leg->from_earliest_ms <= leg->to_earliest_ms;
+}
+
 static bool can_join(const struct archive_leg *leg, const struct archive_leg *next)
 {
-    return leg->step_ms == 0 && next->step_ms == 0 && !leg->has_election && !next->has_election &&
-           !leg->has_recorded_step && leg->is_skewed == next->is_skewed &&
-           leg->to_ms == next->from_ms && leg->span_ms >= 0 && next->span_ms >= 0;
+    return is_steady(leg) && is_steady(next) && !leg->has_recorded_step &&
+           leg->is_skewed == next->is_skewed && leg->to_ms == next->from_ms &&
+           archive_leg_lags(leg) == archive_leg_lags(next);
 }
 
 static void add_leg(struct printing *printing, const struct timed_point *point,
@@ -151,6 +157,11 @@ static void check_step(struct printing *printing, const struct archive_point *po
         struct timed_point after = {.point = *point};
         if (timed_point_read(archive, &before) && timed_point_read(archive, &after)) {
             add_leg(printing, &before, &after);
+            /* Without a step, this happens if a shard whose clock is ahead leaves the points. */
+            if (after.point.clock_ms < archive_point_read_time(archive, &printing->first) ||
+                after.point.clock_ms < before.point.clock_ms - LOG_TIME_STEP_MS) {
+                end_range(printing, 0);
+            }
         }
     }
     for (; printing->passed < printing->count &&
@@ -320,18 +331,16 @@ bool archive_ranges_print(const struct archive_ranges *ranges)
 
 bool archive_ranges_find_bounds(struct archive_ranges *ranges)
 {
-    const struct archive_tree sets = archive_tree_of(ranges->archive, ARCHIVE_SETS, NULL);
     const struct archive_tree points = archive_tree_of(ranges->archive, ARCHIVE_POINTS, NULL);
-    struct archive_cursor cursor;
+    struct archive_sets sets;
     struct archive_object object = {.key = 0};
-    archive_cursor_begin(&cursor, &sets, 0);
-    while (archive_cursor_next(&cursor, &object)) {
-        ranges->newest_set_ms = (int64_t)object.detail;
-        ranges->kept_from_ms =
-            ranges->kept_from_ms == 0 ? ranges->newest_set_ms : ranges->kept_from_ms;
+    const bool is_listed = archive_sets_list(ranges->archive, &sets) &&
+                           archive_tree_find_last(&points, UINT64_MAX, &object);
+    if (sets.count > 0) {
+        ranges->kept_from_ms = (int64_t)sets.items[0].detail;
+        ranges->newest_set_ms = (int64_t)sets.items[sets.count - 1].detail;
     }
-    const bool is_listed =
-        !cursor.has_failed && archive_tree_find_last(&points, UINT64_MAX, &object);
+    mem_free(sets.items);
     ranges->newest_ms = (int64_t)object.key;
     return is_listed;
 }

@@ -73,33 +73,24 @@ static uint32_t prefer_pinned(struct archive *archive, const struct archive_obje
 }
 
 /* Finds the first object of the oldest key to keep. Its key is 0 if nothing is to be deleted. */
-static bool find_oldest_kept(const struct archive_tree *tree, struct archive_keep keep,
+static bool find_oldest_kept(struct archive *archive, struct archive_keep keep,
                              struct archive_object *out)
 {
-    struct archive_object *firsts = NULL;
-    uint32_t keys = 0;
-    uint32_t capacity = 0;
-    struct archive_cursor cursor;
-    struct archive_object object;
-    archive_cursor_begin(&cursor, tree, 0);
-    while (archive_cursor_next(&cursor, &object)) {
-        if (keys == 0 || firsts[keys - 1].key != object.key) {
-            firsts = mem_grow(firsts, keys, &capacity, sizeof(object));
-            firsts[keys++] = object;
-        }
-    }
+    struct archive_sets sets;
+    bool is_read = archive_sets_list(archive, &sets);
+    struct archive_object *firsts = sets.items;
+    const uint32_t keys = sets.count;
     struct archive_object *stamped = mem_alloc_zeroed(keys + 1, sizeof(*stamped));
-    bool is_read = !cursor.has_failed;
     for (uint32_t i = 0; i < keys && keys > keep.count && is_read; i++) {
         int64_t stamp_ms;
-        is_read = archive_set_read_stamp(tree->archive, &firsts[i], &stamp_ms);
+        is_read = archive_set_read_stamp(archive, &firsts[i], &stamp_ms);
         stamped[i] = (struct archive_object){.key = firsts[i].key, .detail = (uint64_t)stamp_ms};
     }
     uint32_t from = keys > keep.count && is_read ? archive_keep_from(stamped, keys, keep) : 0;
-    from = from > 0 ? prefer_pinned(tree->archive, firsts, from) : from;
+    from = from > 0 ? prefer_pinned(archive, firsts, from) : from;
     bool deletes = from > 0;
-    is_read =
-        is_read && (deletes || keys == 0 || archive_find_expiring(tree->archive, firsts, &deletes));
+    is_read = is_read && (deletes || keys == 0 ||
+                          archive_find_note(archive, ARCHIVE_EXPIRING, firsts, &deletes));
     *out = keys > 0 && deletes ? firsts[from] : (struct archive_object){.key = 0};
     mem_free(stamped);
     mem_free(firsts);
@@ -193,21 +184,29 @@ static bool delete_from(struct archive *archive, enum archive_kind kind,
     return archive_tree_delete(&tree, key_end, detail_end);
 }
 
-/* A full store refuses the note, and needs the deletion all the more. */
-static bool expire_sets(struct archive *archive, uint64_t kept_set)
+static bool note_kept(struct archive *archive, const struct archive_point *point)
 {
-    const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_EXPIRING, NULL);
-    return (archive_tree_put_note(&notes, kept_set, 0, "") || archive->outcome != STORE_STOPPED) &&
-           delete_from(archive, ARCHIVE_SETS, NULL, kept_set, UINT64_MAX);
+    const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_KEPT, NULL);
+    return archive_tree_put_note(&notes, point->set, (uint64_t)point->time_ms, "") &&
+           archive_tree_delete(&notes, point->set, UINT64_MAX);
 }
 
-bool archive_find_expiring(struct archive *archive, const struct archive_object *oldest,
-                           bool *is_expiring)
+/* A full store refuses the notes, and needs the deletion all the more. */
+static bool expire_sets(struct archive *archive, const struct archive_point *kept, bool *is_noted)
 {
     const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_EXPIRING, NULL);
+    *is_noted = archive_tree_put_note(&notes, kept->set, 0, "") && note_kept(archive, kept);
+    return (*is_noted || archive->outcome != STORE_STOPPED) &&
+           delete_from(archive, ARCHIVE_SETS, NULL, kept->set, UINT64_MAX);
+}
+
+bool archive_find_note(struct archive *archive, enum archive_kind kind,
+                       const struct archive_object *oldest, bool *is_noted)
+{
+    const struct archive_tree notes = archive_tree_of(archive, kind, NULL);
     struct archive_object note;
     const bool is_listed = archive_tree_find_last(&notes, UINT64_MAX, &note);
-    *is_expiring = oldest->key != 0 && note.key >= oldest->key;
+    *is_noted = oldest->key != 0 && note.key >= oldest->key;
     return is_listed;
 }
 
@@ -219,7 +218,8 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
     for (uint32_t i = 0; i < groups.count && is_done; i++) {
         is_done = find_log_end(archive, &groups.items[i], point, &log_ends[i]);
     }
-    is_done = is_done && expire_sets(archive, point->set) &&
+    bool is_noted = false;
+    is_done = is_done && expire_sets(archive, point, &is_noted) &&
               delete_from(archive, ARCHIVE_POINTS, NULL, (uint64_t)point->time_ms, UINT64_MAX);
     for (uint32_t i = 0; i < groups.count && is_done; i++) {
         const struct archive_group *group = &groups.items[i];
@@ -232,7 +232,8 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
     }
     mem_free(log_ends);
     mem_free(groups.items);
-    return is_done && delete_from(archive, ARCHIVE_EXPIRING, NULL, UINT64_MAX, UINT64_MAX);
+    return is_done && (is_noted || note_kept(archive, point)) &&
+           delete_from(archive, ARCHIVE_EXPIRING, NULL, UINT64_MAX, UINT64_MAX);
 }
 
 /* The log of a new archive begins a moment before its first snapshots. A restarted archiver may
@@ -254,10 +255,9 @@ static bool trim_first_set(struct archive *archive)
 
 bool archive_keep_sets(struct archive *archive, struct archive_keep keep, struct archive_kept *out)
 {
-    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
     struct archive_object oldest;
     struct archive_point point;
-    if (!find_oldest_kept(&tree, keep, &oldest)) {
+    if (!find_oldest_kept(archive, keep, &oldest)) {
         return false;
     }
     bool is_done = oldest.key == 0

@@ -3,7 +3,8 @@
  * A batch of deletions may stop after any subset. So the manifests of the old sets go first. The
  * oldest one that remains still has all that follows it, and restores ignore what precedes it. A
  * note in the folder "expiring" exists until those objects are gone too. It distinguishes them from
- * the objects of a set whose manifest was lost.
+ * the objects of a set whose manifest was lost. The note in the folder "kept" stays, so that the
+ * late upload of a suspended archiver cannot bring an expired set back.
  */
 #ifndef QUORUM_ARCHIVE_ARCHIVE_RETENTION_H
 #define QUORUM_ARCHIVE_ARCHIVE_RETENTION_H
@@ -39,9 +40,9 @@ struct archive_kept {
 MUST_CHECK bool archive_keep_sets(struct archive *archive, struct archive_keep keep,
                                   struct archive_kept *out);
 
-/* Finds out whether retention has yet to delete what precedes this set, which is the oldest. */
-MUST_CHECK bool archive_find_expiring(struct archive *archive, const struct archive_object *oldest,
-                                      bool *is_expiring);
+/* Finds out whether a note of the kind ARCHIVE_EXPIRING or ARCHIVE_KEPT names the oldest set. */
+MUST_CHECK bool archive_find_note(struct archive *archive, enum archive_kind kind,
+                                  const struct archive_object *oldest, bool *is_noted);
 
 /* Keeps the count backups with the newest data, after it has read back and checked the newest. */
 MUST_CHECK bool archive_keep_backups(struct archive *archive, uint64_t count);

@@ -135,10 +135,6 @@ static bool find_between(const struct walking *walking, const struct archive_poi
     if (!archive_points_find(archive, key_ms, &out->point, &after)) {
         return false;
     }
-    /* If the last point is an overtaken archiver's, the true predecessor may have a lower key. */
-    if (out->point.number == after.previous && after.previous > walking->last.point.number) {
-        after.previous = walking->last.point.number;
-    }
     out->point = out->point.time_ms > low_ms ? out->point : after;
     out->point.number = out->point.time_ms < high_ms ? out->point.number : 0;
     return out->point.number == 0 || timed_point_read(archive, out);
@@ -160,24 +156,17 @@ static bool advance(struct walking *walking, const struct timed_point *later)
             break;
         }
         if (between->point.number == 0) {
-            /* The search may have shown that no point is missing. */
-            if (between->point.time_ms == later->point.time_ms &&
-                between->point.previous == last->point.number) {
-                *between = *later;
-                between->point.previous = last->point.number;
-                later = between;
-            }
             break;
         }
         walking->depth++;
         is_read = advance(walking, between);
         walking->depth--;
     }
+    mem_free(between);
     if (is_read && last->point.number != 0) {
         walk->visit(walk->context, last, later);
     }
     *last = *later;
-    mem_free(between);
     return is_read;
 }
 

@@ -33,6 +33,7 @@ static const struct layout {
     [ARCHIVE_FORKS] = {"forks", 0, {0}},
     [ARCHIVE_POINTS] = {"points", 2, {86400000, 600000}},
     [ARCHIVE_SETS] = {"sets", 0, {0}},
+    [ARCHIVE_KEPT] = {"kept", 0, {0}},
     [ARCHIVE_EXPIRING] = {"expiring", 0, {0}},
     [ARCHIVE_BACKUPS] = {"backups", 0, {0}},
 };
@@ -234,9 +235,10 @@ bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *o
         if (cursor->count > 0) {
             filling.after = cursor->objects[cursor->count - 1];
         }
-        /* Most callers want one or two objects, and the others want very many. */
+        /* Most callers want a few objects, and the others want very many. */
         bool is_flat = layouts[cursor->tree.kind].depth == 0;
-        cursor->wanted = cursor->count == 0 && !is_flat ? 2 : ARCHIVE_CURSOR_OBJECTS;
+        const uint32_t few = cursor->tree.kind == ARCHIVE_POINTS ? 8 : 2;
+        cursor->wanted = cursor->count == 0 && !is_flat ? few : ARCHIVE_CURSOR_OBJECTS;
         cursor->count = cursor->taken = cursor->announced = 0;
         cursor->has_failed = !fill(&filling, 0, 0);
         cursor->has_ended = cursor->has_failed || cursor->count < cursor->wanted;
@@ -287,23 +289,28 @@ bool archive_cursor_replace(struct archive_cursor *cursor, struct archive_object
     return is_found;
 }
 
-bool archive_cursor_find_cover(struct archive_cursor *cursor, uint64_t detail_end,
-                               struct archive_object *out)
+bool archive_cursor_look_ahead(struct archive_cursor *cursor, archive_object_visitor *visit,
+                               void *context)
 {
     const uint64_t key = cursor->objects[cursor->taken - 1].key;
     struct archive_cursor *ahead = mem_alloc(sizeof(*ahead));
-    struct archive_object other;
+    struct archive_object other = {.key = key};
     *ahead = *cursor;
-    ahead->has_ended |= ahead->count < ARCHIVE_CURSOR_OBJECTS; /* it has the whole folder */
-    *out = (struct archive_object){.detail = detail_end};
-    while (archive_cursor_next(ahead, &other) &&
-           archive_tree_share_folder(&cursor->tree, key, other.key)) {
-        *out = other.detail < out->detail ? other : *out;
+    if (!ahead->has_ended && ahead->count < ARCHIVE_CURSOR_OBJECTS) {
+        ahead->has_ended = true; /* It has the whole folder. */
+        if (ahead->taken == ahead->count) {
+            archive_cursor_begin(ahead, &cursor->tree, key + 1);
+        }
+    }
+    while (archive_tree_share_folder(&cursor->tree, key, other.key) &&
+           archive_cursor_next(ahead, &other)) {
+        ahead->has_failed = !visit(context, &other);
+        ahead->has_ended |= ahead->has_failed;
     }
     cursor->has_failed = ahead->has_failed;
     cursor->has_ended |= ahead->has_failed;
     mem_free(ahead);
-    return out->key != 0 && !cursor->has_failed;
+    return !cursor->has_failed;
 }
 
 bool archive_cursor_check_size(const struct archive_cursor *cursor)

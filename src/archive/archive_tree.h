@@ -13,6 +13,7 @@
  *     abandoned  the set                  the tag of the upload
  *     points     the last point's key     the first point's key
  *     sets       the set                  its point's key
+ *     kept       the oldest set to keep   its point's key
  *     expiring   the oldest set to keep   0
  *     backups    the time                 the index (archive_backups.h)
  *     forks      the first disputed index 0, or 1 if earlier entries may differ too
@@ -35,6 +36,7 @@ enum archive_kind {
     /* Of the cluster. */
     ARCHIVE_POINTS,
     ARCHIVE_SETS,
+    ARCHIVE_KEPT,
     ARCHIVE_EXPIRING,
     ARCHIVE_BACKUPS,
 };
@@ -95,11 +97,13 @@ void archive_cursor_prefetch(struct archive_cursor *cursor, uint64_t detail_max)
  * moves the cursor and the object on to the one that has its key now. False: there is none. */
 MUST_CHECK bool archive_cursor_replace(struct archive_cursor *cursor,
                                        struct archive_object *object);
-/* For log and points: an interrupted merge leaves any of its parts, which sort before the result.
- * This finds the object with the lowest detail below detail_end among those that follow the last
- * one in its folder. The cursor does not move. False: there is none, or has_failed is set. */
-MUST_CHECK bool archive_cursor_find_cover(struct archive_cursor *cursor, uint64_t detail_end,
-                                          struct archive_object *out);
+/* Returns false after a failure. */
+typedef bool archive_object_visitor(void *context, const struct archive_object *object);
+/* After an interrupted merge or a takeover, later objects may overlap the one that the cursor gave
+ * last. This visits the rest of its folder, and at least the next object, without moving the
+ * cursor. False: has_failed is set. */
+MUST_CHECK bool archive_cursor_look_ahead(struct archive_cursor *cursor,
+                                          archive_object_visitor *visit, void *context);
 /* Fails unless the object that the cursor gave last was listed with the size in its name. */
 MUST_CHECK bool archive_cursor_check_size(const struct archive_cursor *cursor);
 

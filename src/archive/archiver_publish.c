@@ -1,7 +1,6 @@
 /* archiver_publish.c -- see archiver_publish.h. */
 #include "archive/archiver_publish.h"
 
-#include "archive/archive_retention.h"
 #include "archive/archiver_resume.h"
 
 bool publish_add_point(struct tracks *tracks, struct archive_point *batch, uint32_t *count)
@@ -101,45 +100,6 @@ static bool put_points(struct archive *archive, const struct archive_point *batc
     return true;
 }
 
-static bool find_snapshots(struct archive *archive, const struct archive_point *first,
-                           bool *has_all)
-{
-    struct archive_cursor cursor = {.has_failed = false};
-    struct archive_object object;
-    *has_all = true;
-    for (uint32_t i = 0; i < first->count && *has_all; i++) {
-        const struct archive_part *part = &first->parts[i];
-        const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, &part->group);
-        archive_cursor_begin(&cursor, &tree, part->snapshot);
-        *has_all = archive_cursor_next(&cursor, &object) && object.key == part->snapshot;
-    }
-    return !cursor.has_failed;
-}
-
-/* An archiver that was frozen may upload a set after its standby has replaced or expired it. As the
- * oldest set, it would make deleted times count as restorable again. Retention removes its note
- * after the snapshots, so the note is read first. */
-static bool withdraw_late_set(struct archive *archive, const struct archive_point *first)
-{
-    const struct archive_tree sets = archive_tree_of(archive, ARCHIVE_SETS, NULL);
-    struct archive_cursor cursor;
-    struct archive_object oldest;
-    struct archive_object next;
-    bool is_expiring;
-    bool has_snapshots;
-    archive_cursor_begin(&cursor, &sets, 0);
-    if (!archive_cursor_next(&cursor, &oldest) || oldest.key != first->set ||
-        oldest.detail != (uint64_t)first->time_ms || !archive_cursor_next(&cursor, &next)) {
-        return !cursor.has_failed;
-    }
-    if (!archive_find_expiring(archive, &next, &is_expiring) ||
-        !find_snapshots(archive, first, &has_snapshots)) {
-        return false;
-    }
-    const bool is_kept = next.key != oldest.key && !is_expiring && has_snapshots;
-    return is_kept || archive_tree_delete_all(&sets, &oldest, 1);
-}
-
 /* A set precedes its first point, because no point before the oldest set counts. It follows the
  * earlier points, so that resume_publish_set can finish the work after a crash. */
 bool publish_batch(struct archive *archive, const struct archive_point *batch, uint32_t count,
@@ -150,7 +110,6 @@ bool publish_batch(struct archive *archive, const struct archive_point *batch, u
         earlier++;
     }
     return put_points(archive, batch, earlier) &&
-           (completing == NULL ||
-            (archive_set_put(archive, completing) && withdraw_late_set(archive, completing))) &&
+           (completing == NULL || archive_set_put(archive, completing)) &&
            put_points(archive, batch + earlier, count - earlier);
 }

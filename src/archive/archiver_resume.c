@@ -10,22 +10,17 @@ enum { COUNTED_SEGMENTS_MAX = 10000 };
 bool resume_find_newest(struct archive *archive, bool skips_damage, struct archive_point *out)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
-    struct archive_points points;
     struct archive_object last = {.key = UINT64_MAX};
-    for (;;) {
-        if (!archive_tree_find_last(&tree, last.key - 1, &last)) {
-            return false;
+    while (archive_tree_find_last(&tree, last.key - 1, &last)) {
+        *out = (struct archive_point){.number = 0};
+        if (last.key == 0 || archive_points_find(archive, (int64_t)last.key, out, NULL)) {
+            return true;
         }
-        archive_points_begin(&points, archive, (int64_t)last.key);
-        while (last.key != 0 && points.current.time_ms < (int64_t)last.key &&
-               archive_points_next(&points)) {
-        }
-        archive_points_close(&points);
-        *out = points.current;
-        if (!points.has_failed || !archive_is_damaged(archive) || !skips_damage) {
-            return !points.has_failed;
+        if (!archive_is_damaged(archive) || !skips_damage) {
+            break;
         }
     }
+    return false;
 }
 
 bool resume_publish_set(struct archive *archive, struct archive_point *newest)

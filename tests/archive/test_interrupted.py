@@ -80,6 +80,7 @@ def test_an_interrupted_retention_leaves_a_sound_archive(new_cluster, in_s3):
         archiver.stop()
         assert "DAMAGED" not in archiver.log()
 
+    original = objects_of(archive)
     # Only retention's first request succeeds. The later ones may each have deleted any of their objects.
     fault = archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS, skip=2)  # One is for the write test.
     expire("old objects are kept for now")
@@ -95,5 +96,14 @@ def test_an_interrupted_retention_leaves_a_sound_archive(new_cluster, in_s3):
     expire("deleted the archive before")
     assert not expired.keys() & archive.names()
 
+    # A suspended archiver may upload any of the expired objects late.
+    expected = listed_times(archive)
+    late = deleted_of(archive, original)
+    leave(archive, late, [name for name in late if "/sets/" in name] + list(late)[::2])
+    assert listed_times(archive) == expected
+    leave(archive, late, [])
+
+    for name in archive.names("/kept/"):
+        archive.write(name, None)
     leave(archive, expired, [name for name in expired if "/points/" in name])
     assert "is missing its oldest set" in archive.verify(status=1)

@@ -175,11 +175,14 @@ def _searches() -> Iterator[Program]:
     yield _simulation("long-cold-shards", 5000, Tier.LONG, settings=f"COLD=1 {shards}")
     yield _simulation("long-liveness", 1000, Tier.LONG, settings="LIVENESS=1")
     yield _simulation("long-liveness-shards", 1000, Tier.LONG, settings=f"LIVENESS=1 {shards}")
+    yield _simulation("long-archives", 500, Tier.LONG, settings="ARCHIVES=20")
+    yield _simulation("long-archives-shards", 500, Tier.LONG, settings=f"ARCHIVES=20 {shards}")
     yield _simulation("long-cold-asan", 100, Tier.LONG, "asan", "COLD=1")
     yield _simulation("long-asan", 300, Tier.LONG, "asan")
     settings = {"sim": "", "sim-shards": shards, "sim-leases": "CLOCKS=wild", "sim-cold": "COLD=1",
                 "sim-cold-shards": f"COLD=1 {shards}", "sim-liveness": "LIVENESS=1",
-                "sim-liveness-shards": f"LIVENESS=1 {shards}"}
+                "sim-liveness-shards": f"LIVENESS=1 {shards}", "sim-archives": "ARCHIVES=20",
+                "sim-archives-shards": f"ARCHIVES=20 {shards}"}
     regressions = (ROOT / "tests/sim/regressions.txt").read_text()
     for kind, seed in re.findall(r"^(sim(?!-storage)\S*) (\d+)", regressions, re.MULTILINE):
         yield _computed(f"sim/regression/{kind}-{seed}", f"SEED={seed} SEEDS=1 {settings[kind]} $BUILD/simulator",

@@ -18,11 +18,13 @@ enum {
     QUIET_AFTER_MS_MAX = 15000,
 };
 
+uint64_t sim_archive_histories;
+
 void sim_archive_init(struct sim_archive *archive, struct sim *sim, uint64_t seed, uint32_t one_in)
 {
     *archive = (struct sim_archive){.sim = sim};
     prng_init(&archive->prng, hash_mix(seed, 62));
-    archive->is_used = prng_below(&archive->prng, one_in) == 0;
+    archive->is_used = prng_below(&archive->prng, one_in) == 0 || sim_archive_histories > 0;
     archive->hurry_ms =
         prng_below(&archive->prng, 5) == 0 ? 0 : 20 + prng_below(&archive->prng, HURRY_MS_MAX);
     archive->loses_announcements = prng_below(&archive->prng, 3) > 0;

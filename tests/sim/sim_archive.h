@@ -77,6 +77,9 @@ struct sim_point {
     uint32_t awaited_count; /* if shard 0 is reused: locks whose origin has a record or a receipt */
 };
 
+/* Unless it is 0, every run archives its logs up to this many times, each with other faults. */
+extern uint64_t sim_archive_histories;
+
 /* It is used in one of so many seeds. */
 void sim_archive_init(struct sim_archive *archive, struct sim *sim, uint64_t seed, uint32_t one_in);
 /* Before the lab's first turn. */

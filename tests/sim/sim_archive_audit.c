@@ -1,9 +1,9 @@
 /* sim_archive_audit.c -- checks the archive as if the archiver had stopped after each change.
  *
  * It lists the times as quorumctl times does. No point may change, or vanish before its set
- * expires. Each listed point must have its snapshots, and exactly the committed log. Times and
- * indexes are chosen as by quorumctl restore: one after each change, and those of all points at the
- * end.
+ * expires, unless another archiver's point supersedes it. Each listed point must have its
+ * snapshots, and exactly the committed log. Times and indexes are chosen as by quorumctl restore:
+ * one after each change, and those of all points at the end.
  */
 #include "sim/sim_archive_internal.h"
 
@@ -15,9 +15,10 @@
 #include "archive/archive_moment.h"
 #include "archive/archive_ranges.h"
 #include "archive/archive_snapshot.h"
-#include "archive/archiver_publish.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+
+#define RESTORABLE "  restorable "
 
 static bool is_clean(const struct sim_audit *audit)
 {
@@ -123,23 +124,41 @@ static void follow_clock(struct sim_audit *audit, const struct archive_part *par
     }
 }
 
+static void insert_point(struct sim_audit *audit, const struct archive_point *point)
+{
+    audit->points = mem_grow(audit->points, audit->count, &audit->capacity, sizeof(*audit->points));
+    struct timed_point *added = &audit->points[audit->listed];
+    memmove(added + 1, added, (audit->count++ - audit->listed) * sizeof(*added));
+    added->point = *point;
+    expect_done(audit, timed_point_read(&audit->archive, added));
+    for (uint32_t i = 0; i < point->count; i++) {
+        follow_clock(audit, &point->parts[i]);
+    }
+    audit->has_step |= audit->listed > 0 && timed_point_step(added - 1, added) != 0;
+    audit->has_odd_clocks |= audit->has_step || added->point.clock_ms != point->time_ms;
+    audit->unread = min_u32(audit->unread, audit->listed);
+}
+
+/* Once two archivers have published, a point may appear between the known ones. It may replace only
+ * those that have neither a later mark nor an earlier key. */
 static bool note_listed(void *context, const struct archive_point *point)
 {
     struct sim_audit *audit = context;
-    if (audit->listed == audit->count) {
-        audit->points =
-            mem_grow(audit->points, audit->count, &audit->capacity, sizeof(*audit->points));
-        struct timed_point *added = &audit->points[audit->count++];
-        added->point = *point;
-        expect_done(audit, timed_point_read(&audit->archive, added));
-        for (uint32_t i = 0; i < point->count; i++) {
-            follow_clock(audit, &point->parts[i]);
+    struct timed_point *known = audit->count == 0 ? NULL : &audit->points[audit->listed];
+    if (audit->listed == audit->count || !has_same_cuts(point, &known->point) ||
+        point->time_ms != known->point.time_ms || point->set != known->point.set ||
+        point->is_lost != known->point.is_lost) {
+        expect(audit,
+               audit->listed == audit->count ||
+                   (audit->has_rival && point->time_ms <= known->point.time_ms),
+               "a listed point has changed or vanished");
+        while (audit->listed < audit->count && known->point.number <= point->number) {
+            memmove(known, known + 1, (--audit->count - audit->listed) * sizeof(*known));
         }
-        audit->has_step |= audit->count > 1 && timed_point_step(added - 1, added) != 0;
-        audit->has_odd_clocks |= audit->has_step || added->point.clock_ms != point->time_ms;
+        insert_point(audit, point);
     }
-    return expect(audit, has_same_cuts(point, &audit->points[audit->listed++].point),
-                  "a listed point has changed or vanished");
+    audit->listed++;
+    return is_clean(audit);
 }
 
 static bool continues_listing(void *context, bool has_failed)
@@ -179,11 +198,18 @@ static void list_times(struct sim_audit *audit)
         audit->run->counts[SIM_ARCHIVE_EXPIRED]++;
     }
     audit->listed = audit->first;
+    audit->unread = audit->count;
     buf_clear(&audit->store.output);
     if (ranges.newest_ms != 0) {
         (void)archive_ranges_print(&ranges);
     }
     buf_append_byte(&audit->store.output, '\0');
+    const size_t size = strlen(archive_time_text(0).text);
+    for (const char *at = (const char *)buf_slice(&audit->store.output).bytes;
+         (at = strstr(at, RESTORABLE)) != NULL;) {
+        at += strlen(RESTORABLE);
+        expect(audit, strncmp(at, at + size + strlen(" to "), size) <= 0, "a range runs backwards");
+    }
     expect(audit,
            audit->listed == audit->count && (audit->count == 0 || audit->first < audit->count),
            "the newest point has vanished");
@@ -257,7 +283,7 @@ static void check_cut(struct sim_audit *audit, const struct timed_point *known, 
 static void choose_time(struct sim_audit *audit, int64_t time_ms)
 {
     uint64_t cut;
-    if (!is_listed_as(audit, "  restorable ", time_ms) ||
+    if (!is_listed_as(audit, RESTORABLE, time_ms) ||
         is_listed_as(audit, "  ambiguous  ", time_ms)) {
         return;
     }
@@ -297,7 +323,7 @@ static void choose_near(struct sim_audit *audit, uint32_t at, uint64_t way)
     if (way == BY_NAME) {
         choose_name(audit, timed);
     } else if (way == AT_ITS_TIME || span_ms <= 0) {
-        expect(audit, audit->has_odd_clocks || is_listed_as(audit, "  restorable ", time_ms),
+        expect(audit, audit->has_odd_clocks || is_listed_as(audit, RESTORABLE, time_ms),
                "the time of a point is not listed");
         choose_time(audit, time_ms);
     } else {
@@ -312,14 +338,20 @@ static void check_change(void *context, const char *name)
 {
     struct sim_audit *audit = context;
     struct prng *prng = &audit->run->prng;
-    const uint32_t count = audit->count;
     const uint64_t oldest_set = audit->oldest.key;
     audit->run->counts[SIM_ARCHIVE_STEPS]++;
     if (strstr(name, "/shard-") != NULL) {
         read_parts(audit, audit->first, name);
+        /* With wrong clocks, more log can make more times ambiguous. */
+        if (audit->has_odd_clocks && strstr(name, "/log/") != NULL) {
+            list_times(audit);
+        }
     } else {
         list_times(audit);
-        read_parts(audit, audit->oldest.key == oldest_set ? count : audit->first, NULL);
+        /* Only a refused note lets the deletion of a set change which one is the oldest. */
+        audit->is_full = strstr(name, "/kept/") == NULL &&
+                         (audit->is_full || (oldest_set != 0 && audit->oldest.key > oldest_set));
+        read_parts(audit, audit->oldest.key == oldest_set ? audit->unread : audit->first, NULL);
     }
     if (is_clean(audit) && audit->first < audit->count) {
         const uint32_t at = audit->first + (uint32_t)prng_below(prng, audit->count - audit->first);
@@ -358,50 +390,6 @@ void sim_audit_check_all(struct sim_audit *audit)
            audit->count == 0 || choose(audit, &(struct archive_request){.has_time = false}, &cut) ==
                                     &audit->points[audit->count - 1],
            "a restore without --until does not get the newest point");
-}
-
-/* Where two archivers have published points, a listed time may select a point of either. */
-static void choose_either(struct sim_audit *audit, int64_t time_ms)
-{
-    struct archive_choice choice = {.archive = audit->archive};
-    const struct archive_point *point = &choice.chosen.point;
-    const struct archive_request request = {.has_time = true, .unix_ms = time_ms};
-    if (!is_listed_as(audit, "  restorable ", time_ms) ||
-        is_listed_as(audit, "  ambiguous  ", time_ms) ||
-        !expect(audit, archive_choice_make(&choice, &request), choice.archive.error)) {
-        return;
-    }
-    expect(audit, audit->has_odd_clocks || point->clock_ms <= time_ms,
-           "a time selects a later point");
-    for (uint32_t i = 0; i < point->count; i++) {
-        const struct archive_part part = archive_part_stored(&point->parts[i]);
-        (void)read_part(audit, &part);
-    }
-}
-
-void sim_audit_add_stale(struct sim_audit *audit)
-{
-    const struct sim_stale_batch *stale = &audit->stale;
-    const struct archive_object oldest = audit->oldest;
-    audit->run->counts[SIM_ARCHIVE_STALE]++;
-    audit->store.on_change = NULL;
-    expect_done(audit, publish_batch(&audit->archive, stale->points, stale->count,
-                                     stale->completing.number == 0 ? NULL : &stale->completing));
-    struct archive_ranges ranges = {
-        .archive = &audit->archive, .goes_on = continues_listing, .context = audit};
-    expect_done(audit, archive_set_find_oldest(&audit->archive, &audit->oldest) &&
-                           archive_ranges_find_bounds(&ranges));
-    expect(audit, audit->oldest.key <= oldest.key && audit->oldest.detail <= oldest.detail,
-           "a stale batch has made points expire");
-    buf_clear(&audit->store.output);
-    (void)archive_ranges_print(&ranges);
-    buf_append_byte(&audit->store.output, '\0');
-    for (uint32_t i = audit->first; i < audit->count; i++) {
-        choose_either(audit, audit->points[i].point.clock_ms);
-    }
-    for (uint32_t i = 0; i < stale->count; i++) {
-        choose_either(audit, stale->points[i].clock_ms);
-    }
 }
 
 void sim_audit_init(struct sim_audit *audit, struct sim_archive *run)

@@ -28,27 +28,20 @@ static inline const struct raft_entry *sim_archive_entry(const struct lab *lab, 
  * snapshots share, and the index. */
 enum { SIM_SNAPSHOT_FILES = 2 };
 
-enum { SIM_BATCH_POINTS = 8 };
-
-/* What an archiver was about to upload when it froze. */
-struct sim_stale_batch {
-    struct archive_point points[SIM_BATCH_POINTS];
-    uint32_t count;
-    struct archive_point completing; /* its number is 0 if the batch completes no set */
-};
-
 /* The store, and what the oracle has seen in it. */
 struct sim_audit {
     struct sim_archive *run;
     struct sim_store store;
     struct archive archive;
     struct archive_keep keep;
-    struct sim_stale_batch stale;
-    struct timed_point *points; /* all that were ever listed, in order */
+    bool is_full;   /* the store has refused the note of a retention, so it takes no late upload */
+    bool has_rival; /* an archiver has published after another one took over */
+    struct timed_point *points; /* all that were listed and not superseded, in order */
     uint32_t count;
     uint32_t capacity;
     uint32_t first;               /* the points before this position have expired */
     uint32_t listed;              /* the position of the next point in the current listing */
+    uint32_t unread;              /* the position of the first point that this listing has added */
     uint32_t sets_max;            /* the most sets that the archive has had */
     struct archive_object oldest; /* set */
     struct log_time clocks[SIM_ARCHIVE_SITES];
@@ -65,8 +58,6 @@ void sim_audit_deinit(struct sim_audit *audit);
 void sim_audit_check_expired(struct sim_audit *audit);
 /* Restores each listed point by its time and by an index. */
 void sim_audit_check_all(struct sim_audit *audit);
-/* Uploads the stale batch, and then restores the listed times of both archivers' points. */
-void sim_audit_add_stale(struct sim_audit *audit);
 
 /* ---- sim_archiver.c ---- */
 

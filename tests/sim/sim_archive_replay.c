@@ -21,6 +21,9 @@
 
 enum { WINDOW_BYTES_MAX = 20000, GAP_MS_MAX = 2000 };
 
+/* The audit reads all points after each step, so runs with many marks get fewer histories. */
+enum { HISTORIES_COST_MAX = 60000 };
+
 struct site {
     const struct lab *lab;
     /* Of the last point that it was in: */
@@ -118,6 +121,11 @@ static void make_first_image(struct site *site)
 static enum result begin(void *context, struct replica_restore **out)
 {
     struct site *site = context;
+    /* A second archiver's point may reuse an earlier part of shard 0 than the last point had. */
+    if (site->image.meta.index > site->cut) {
+        lab_image_deinit(&site->image);
+        site->image = (struct lab_image){.rows_count = 0};
+    }
     if (site->image.meta.index == 0) {
         make_first_image(site);
     }
@@ -383,6 +391,17 @@ uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *vis
     }
     struct sim_audit audit;
     sim_archive_note_births(archive);
+    /* A further history of the archive costs far less than the run that wrote the logs. */
+    for (uint64_t i = 1;
+         i < sim_archive_histories &&
+         archive->counts[SIM_ARCHIVE_STEPS] * archive->births_count < HISTORIES_COST_MAX &&
+         is_well(restoring);
+         i++) {
+        sim_audit_init(&audit, archive);
+        sim_archiver_run(&audit);
+        sim_audit_check_all(&audit);
+        sim_audit_deinit(&audit);
+    }
     sim_audit_init(&audit, archive);
     sim_archiver_run(&audit);
     sim_audit_check_all(&audit);
@@ -394,18 +413,8 @@ uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *vis
             check_last_point(restoring, &restoring->sites[i]);
         }
         lab_image_deinit(&restoring->sites[i].image);
-        restoring->sites[i].image = (struct lab_image){.rows_count = 0};
     }
     const uint64_t count = restoring->points_count;
-    if (audit.stale.count > 0 && is_well(restoring)) {
-        sim_audit_add_stale(&audit);
-    }
-    for (uint32_t i = 0; i < audit.stale.count && is_well(restoring); i++) {
-        restore_published(restoring, &audit.stale.points[i], NULL, NULL);
-    }
-    for (uint32_t i = 0; i < archive->labs_count; i++) {
-        lab_image_deinit(&restoring->sites[i].image);
-    }
     sim_audit_deinit(&audit);
     mem_free(restoring);
     return count;

@@ -19,7 +19,7 @@
 #include "base/mem.h"
 #include "replica/shard/shards.h"
 
-enum { ROUNDS = 16, LAST_ROUNDS_MAX = 4, UPLOAD_MS = 1000, ROUND_MS = 4000 };
+enum { BATCH_POINTS = 8, ROUNDS = 16, LAST_ROUNDS_MAX = 4, UPLOAD_MS = 1000, ROUND_MS = 4000 };
 
 /* One site's log. */
 struct feed {
@@ -41,9 +41,13 @@ struct archiving {
     bool has_faults;
     bool has_cuts;  /* shards may be out of its reach */
     bool is_ending; /* it begins no further set */
+    bool is_suspended;
     double now_ms;
     uint16_t tag;
-    struct archive_point batch[SIM_BATCH_POINTS];
+    struct archive_point batch[BATCH_POINTS];
+    /* What an earlier archiver was about to upload when it froze. */
+    struct archive_point stale[BATCH_POINTS], stale_set;
+    uint32_t stale_count;
     /* A restart loses this. */
     struct archiving_session {
         bool is_loaded;
@@ -336,7 +340,7 @@ static bool publish_points(struct archiving *self)
     for (;;) {
         struct archive_point first;
         uint32_t count = 0;
-        while (count < (self->audit->run->keeps_all ? 1 : SIM_BATCH_POINTS) &&
+        while (count < (self->audit->run->keeps_all ? 1 : BATCH_POINTS) &&
                publish_add_point(tracks, self->batch, &count)) {
         }
         struct track *unscanned = tracks_find_unscanned(tracks);
@@ -352,13 +356,15 @@ static bool publish_points(struct archiving *self)
             publish_find_set(tracks, self->batch, count, session->complete_set, &first);
         self->audit->run->counts[SIM_ARCHIVE_PINNED] +=
             completes && first.number == tracks->pinned.number;
-        while (!publish_batch(&self->archive, self->batch, count, completes ? &first : NULL)) {
+        self->audit->has_rival |= self->is_suspended && count > 0;
+        self->archive.outcome = STORE_UNAVAILABLE;
+        while (has_fault(self, 12) ||
+               !publish_batch(&self->archive, self->batch, count, completes ? &first : NULL)) {
             if (!survives(self)) {
                 /* To the next session, an archiver that has frozen here looks the same. */
-                struct sim_stale_batch *stale = &self->audit->stale;
-                memcpy(stale->points, self->batch, sizeof(self->batch));
-                stale->count = count;
-                stale->completing = completes ? first : (struct archive_point){.number = 0};
+                memcpy(self->stale, self->batch, sizeof(self->batch));
+                self->stale_count = count;
+                self->stale_set = completes ? first : (struct archive_point){.number = 0};
                 return true;
             }
         }
@@ -488,6 +494,13 @@ static void run_round(struct archiving *self, const struct sim_mark_birth *birth
     if (self->audit->run->sim->lab.failures == 0 && !try_round(self)) {
         (void)survives(self);
     }
+    if (self->stale_count > 0 && !self->audit->is_full && draw_below(self, 4) == 0) {
+        self->audit->run->counts[SIM_ARCHIVE_STALE]++;
+        self->audit->has_rival = true;
+        const bool is_done = publish_batch(&self->archive, self->stale, self->stale_count,
+                                           self->stale_set.number == 0 ? NULL : &self->stale_set);
+        self->stale_count = is_done || has_fault(self, 2) ? 0 : self->stale_count;
+    }
 }
 
 static bool awaits_mark(const struct archiving *self)
@@ -543,7 +556,7 @@ static void run_rounds(struct archiving *self)
                   ? 0
                   : draw_below(self, 1 + 2 * run->births_count / ROUNDS);
         if (suspended != NULL && (at >= run->births_count || has_fault(self, 2))) {
-            suspended->is_ending = true;
+            suspended->is_ending = suspended->is_suspended = true;
             suspended->session.is_alone = false;
             run_round(suspended, birth);
             end_session(suspended);

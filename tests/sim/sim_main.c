@@ -9,6 +9,7 @@
  *          CLOCKS=wild              runs for leases alone: with clocks that they allow for no read
  *                                   may be stale, with others the checker must find one
  *          LIVENESS=1               checks recovery under load instead (sim_liveness.h)
+ *          ARCHIVES=n               archives the logs of every run up to n times, with other faults
  *     make sim-shards ...           the same with several shards (sim_shards.h), but for CLOCKS
  *
  * SIGINT ends it after the present run. The first line names seed and commit, the last one says how
@@ -140,13 +141,16 @@ static int try_clocks(const struct plan *plan)
 
 static const char *target_name(void)
 {
-    if (checks_liveness) {
-        return has_shards ? "sim-shards LIVENESS=1" : "sim LIVENESS=1";
+    static char name[64];
+    const int size = snprintf(name, sizeof(name), "%s%s", has_shards ? "sim-shards" : "sim",
+                              checks_liveness      ? " LIVENESS=1"
+                              : lab_rows_are_drawn ? " COLD=1"
+                                                   : "");
+    if (sim_archive_histories > 0) {
+        (void)snprintf(name + size, sizeof(name) - (size_t)size, " ARCHIVES=%" PRIu64,
+                       sim_archive_histories);
     }
-    if (lab_rows_are_drawn) {
-        return has_shards ? "sim-shards COLD=1" : "sim COLD=1";
-    }
-    return has_shards ? "sim-shards" : "sim";
+    return name;
 }
 
 static uint64_t run_seed(uint64_t seed, struct sim_totals *totals, struct buf *history)
@@ -405,6 +409,7 @@ int main(void)
     has_shards = number_from("WITH_SHARDS", 0) != 0;
     checks_liveness = number_from("LIVENESS", 0) != 0;
     lab_rows_are_drawn = !checks_liveness && number_from("COLD", 0) != 0;
+    sim_archive_histories = number_from("ARCHIVES", 0);
     plan.base = number_from("SEED", 0);
     plan.base = plan.base == 0 ? draw_seed() : plan.base;
     plan.jobs_count = (uint32_t)number_from("JOBS", 1);

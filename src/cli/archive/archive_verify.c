@@ -63,6 +63,7 @@ struct verifying {
     /* Of one cluster. */
     struct archive_object oldest_set;
     bool is_expiring;      /* any of the objects before that set may remain */
+    bool is_kept;          /* retention has kept that set, so earlier objects are late uploads */
     int64_t newest_set_ms; /* the time of its point */
     struct checked_group *groups;
     uint32_t groups_count;
@@ -173,10 +174,11 @@ static void fill_holes(struct checked_group *checked, uint64_t first)
 static uint64_t find_log_start(const struct verifying *verifying,
                                const struct checked_group *checked)
 {
-    if (!verifying->is_expiring) {
-        return 0;
+    if (checked->snapshots.count == 0) {
+        return verifying->is_expiring ? UINT64_MAX : 0;
     }
-    return checked->snapshots.count == 0 ? UINT64_MAX : checked->snapshots.items[0].object.key;
+    return verifying->is_expiring || verifying->is_kept ? checked->snapshots.items[0].object.key
+                                                        : 0;
 }
 
 static void check_log(struct verifying *verifying, struct checked_group *checked)
@@ -358,7 +360,7 @@ static void check_sets(struct verifying *verifying)
         verifying->newest_set_ms = (int64_t)object.detail;
     }
     verifying->has_failed |= cursor.has_failed;
-    if (!verifying->has_failed && !verifying->is_expiring &&
+    if (!verifying->has_failed && !verifying->is_expiring && !verifying->is_kept &&
         note(verifying, archive_tree_find_last(&points, kept_from_ms - 1, &object)) &&
         object.key != 0) {
         (void)note(verifying, archive_damaged(archive, sets.folder, "is missing its oldest set"));
@@ -429,8 +431,10 @@ static void check_cluster(struct verifying *verifying)
     (void)printf("cluster %s\n", archive_id_text(&archive->cluster).text);
     (void)note(verifying, archive_tree_find_last(&points, UINT64_MAX, &newest) &&
                               archive_set_find_oldest(archive, &verifying->oldest_set) &&
-                              archive_find_expiring(archive, &verifying->oldest_set,
-                                                    &verifying->is_expiring) &&
+                              archive_find_note(archive, ARCHIVE_KEPT, &verifying->oldest_set,
+                                                &verifying->is_kept) &&
+                              archive_find_note(archive, ARCHIVE_EXPIRING, &verifying->oldest_set,
+                                                &verifying->is_expiring) &&
                               archive_list_groups(archive, &groups));
     for (uint32_t i = 0; i < groups.count && !verifying->has_failed; i++) {
         struct checked_group *checked = find_group(verifying, &groups.items[i]);

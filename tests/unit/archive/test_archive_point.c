@@ -87,14 +87,14 @@ UNIT_TEST(archive_point, only_a_sound_point_of_another_archiver_overtakes_a_sess
 UNIT_TEST(archive_point, a_late_upload_does_not_bring_back_an_expired_set)
 {
     struct sim_store store;
-    struct prng prng;
-    prng_init(&prng, 1);
-    struct archive archive = sim_store_init(&store, &prng);
+    struct archive archive = sim_store_init(&store, NULL);
+    const struct archive_tree notes = archive_tree_of(&archive, ARCHIVE_KEPT, NULL);
     struct archive_point later = sound;
     struct archive_object oldest;
     later.set = 2;
     later.time_ms = 200;
     CU_ASSERT(publish_batch(&archive, &later, 1, &later) &&
+              archive_tree_put_note(&notes, 2, 200, "") &&
               publish_batch(&archive, &sound, 1, &sound));
     CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
     sim_store_deinit(&store);
@@ -122,6 +122,42 @@ UNIT_TEST(archive_point, a_point_that_a_stale_one_hides_is_not_missing)
     put_point(&archive, 6, 90);
     CU_ASSERT(archive_points_find(&archive, 150, &before, &after) &&
               after.previous == before.number);
+    sim_store_deinit(&store);
+}
+
+UNIT_TEST(archive_point, an_expired_point_does_not_hide_that_of_the_oldest_set)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_object oldest;
+    struct archive_point found;
+    put_point(&archive, sound.number, sound.time_ms - 10);
+    CU_ASSERT(publish_batch(&archive, &sound, 1, &sound) &&
+              archive_set_find_oldest(&archive, &oldest));
+    CU_ASSERT(archive_points_find(&archive, INT64_MAX, &found, NULL) &&
+              found.time_ms == sound.time_ms);
+    sim_store_deinit(&store);
+}
+
+UNIT_TEST(archive_point, a_late_point_after_a_gap_hides_no_earlier_point)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_point batch[] = {sound, sound, sound};
+    struct archive_point found;
+    for (uint32_t i = 0; i < 3; i++) {
+        batch[i].number += i;
+        batch[i].previous += i;
+        batch[i].time_ms += 10000 * i;
+    }
+    CU_ASSERT(archive_points_put(&archive, batch, 3));
+    batch[1].previous = sound.previous;
+    batch[1].is_lost = true;
+    CU_ASSERT(archive_points_put(&archive, &batch[1], 1));
+    for (uint32_t i = 0; i < 3; i++) {
+        CU_ASSERT(archive_points_find(&archive, batch[i].time_ms, &found, NULL) &&
+                  found.number == batch[i].number && !found.is_lost);
+    }
     sim_store_deinit(&store);
 }
 

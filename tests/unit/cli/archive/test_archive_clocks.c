@@ -314,6 +314,34 @@ UNIT_TEST(archive_clocks, times_lists_a_lag_up_to_the_step_that_ends_it)
     end();
 }
 
+UNIT_TEST(archive_clocks, a_range_ends_where_a_shard_whose_clock_is_ahead_leaves)
+{
+    begin();
+    run(0, 60, 1);
+    run(0, 0, 2);
+    points[1].count = points[2].count = 1;
+    put_logs();
+    const char *listing = list_times();
+    for (uint32_t i = 0; i < count; i++) {
+        CU_ASSERT(is_listed(listing, "  restorable", points[i].clock_ms));
+    }
+    CU_ASSERT(restores(points[2].clock_ms));
+    end();
+}
+
+UNIT_TEST(archive_clocks, a_step_after_the_newest_point_refuses_no_listed_time)
+{
+    begin();
+    run(0, 3, 2);
+    run(60, 3, 1);
+    count = 2;
+    points[0].count = 1;
+    put_logs();
+    CU_ASSERT_FALSE(is_listed(list_times(), "  ambiguous", points[1].clock_ms - 1));
+    CU_ASSERT(restores(points[1].clock_ms - 1));
+    end();
+}
+
 static void expect_ambiguous(int64_t time_ms)
 {
     put_logs();
