@@ -1,12 +1,16 @@
 """test_init_clients.py -- what quorumctl init writes for applications. tests/production/test_failover.py lets them fail over."""
 
 import re
+import select
+import shutil
+import socket
 import subprocess
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
-from lib.cluster import DIES_WITH_PARENT, environment, quorumctl, wait_until
+from lib.cluster import DIES_WITH_PARENT, environment, free_port, quorumctl, wait_until
 from test_init import HOSTS, contents, init, loopback_hosts, only_files, running
 
 ROOT = Path(__file__).parents[2]
@@ -60,6 +64,26 @@ def test_certificates_gain_and_keep_the_names_of_load_balancers(build, tmp_path)
     assert names(HOSTS[0]) == ["localhost", "new.example", "old.example"]
     assert names("10.0.0.4") == ["localhost", "new.example"]
     assert "10.0.0.4:7379" in (tmp_path / "haproxy/haproxy.cfg").read_text()
+
+
+@only_files
+@pytest.mark.skipif(not shutil.which("haproxy"), reason="it needs HAProxy")
+def test_the_load_balancer_retries_on_another_machine(build, tmp_path):
+    """The first machine refuses connections, and no health check has noticed that yet."""
+    init(build, tmp_path, *HOSTS, "--shards", 3, "--load-balancer", "10.0.0.9")
+    text = (tmp_path / "haproxy/haproxy.cfg").read_text()
+    front, closed = free_port(), free_port()
+    with ExitStack() as stack:
+        nodes = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        text = text[text.index("defaults"):text.index("listen https")].replace(":::6379 v4v6", f"127.0.0.1:{front}")
+        text = re.sub(r"(\S+):\d+ check .*", lambda found: f"127.0.0.1:{closed if found[1] == HOSTS[0] else nodes.getsockname()[1]}", text)
+        (tmp_path / "test.cfg").write_text(text)
+        stack.callback(stack.enter_context(subprocess.Popen([*DIES_WITH_PARENT, "haproxy", "-db", "-n", "99", "-f", tmp_path / "test.cfg"])).kill)
+        for _ in range(20):
+            client = stack.enter_context(socket.socket())
+            wait_until("HAProxy listens", lambda: client.connect_ex(("127.0.0.1", front)) == 0)
+            assert select.select([nodes, client], [], [])[0] == [nodes]
+            stack.enter_context(nodes.accept()[0])
 
 
 @only_files

@@ -41,7 +41,9 @@ void init_clients_put_haproxy(const struct init_plan *plan, struct buf *out)
     buf_append_format(
         out,
         "global\n    user haproxy\n    group haproxy\n    log /dev/log local0 notice\n\n"
-        "defaults\n    mode tcp\n    log global\n    balance leastconn\n"
+        "defaults\n    mode tcp\n    log global\n"
+        "    # With leastconn, all retries would go to the nodes of a machine that just failed.\n"
+        "    balance roundrobin\n    retries 15\n"
         "    option redispatch 1\n    option allbackups\n    timeout connect 2s\n"
         "    # Subscribers and blocked clients may be silent for a long time.\n"
         "    timeout client 24d\n    timeout server 24d\n    option tcpka\n"
