@@ -3,14 +3,28 @@
 export const WELL = 'well', HINT = 'hint', WARNING = 'warning', PROBLEM = 'problem';
 const ORDER = [PROBLEM, WARNING, HINT, WELL];
 const TOLERANCE = ['tolerance', 'one_voter', 'no_tolerance'];
+const OUTAGES = ['state_lost', 'all_quarantined', 'majority_empty', 'no_leader', 'quarantined', 'shard_unreachable'];
+
+const isOutage = ({rule}) => OUTAGES.includes(rule);
 
 /** Whether the node hears another member: by its connection and, if it leads, by the answers. */
 export function isHeard(member) {
   return member.connected !== false && member.reachable !== false;
 }
 
-/** Returns the findings of INFO health as {rule, level, text, remedy}, the worst first. */
-export function judge({info}) {
+/** What /cluster/shards adds to INFO health, which knows only the nodes of its own shard. */
+function judgeShards({shard: own, shards: list}) {
+  const remedy = 'for details, run quorumctl doctor';
+  return list.filter(({online}) => online).flatMap(({shard, conflict, nodes}) => [
+    ...conflict ? [{level: PROBLEM, text: `shard ${shard} owns other slots than the catalog lists`}] : [],
+    // Older nodes without a Redis port never count as serving.
+    ...nodes.filter(({serving}) => shard !== own && !serving && nodes.some((node) => node.serving))
+      .map(({id}) => ({level: WARNING, text: `node ${id} of shard ${shard} is not serving`})),
+  ]).map((finding) => ({...finding, rule: '', remedy}));
+}
+
+/** Returns the findings as {rule, level, text, remedy}, the worst first. */
+export function judge({info, shards}) {
   const whole = info.shard_number ? `shard ${info.shard_number}` : 'the cluster';
   const findings = [];
   for (let i = 0; info[`health_rule${i}`]; i++) {
@@ -24,7 +38,8 @@ export function judge({info}) {
   if (findings.length === 0) {
     findings.push({rule: '', level: HINT, text: 'this node runs an older version', remedy: 'reload the page'});
   }
-  return findings.sort((a, b) => ORDER.indexOf(a.level) - ORDER.indexOf(b.level));
+  return findings.concat(shards ? judgeShards(shards) : []).sort((a, b) =>
+    ORDER.indexOf(a.level) - ORDER.indexOf(b.level) || isOutage(b) - isOutage(a));
 }
 
 export function hasLeader(info) {

@@ -91,6 +91,19 @@ class Visit:
         first.ask("CONFIG", "SET", "maxmemory", 0)
         self.browser.comes_true("!document.body.innerText.includes('of its memory limit')")
 
+    def a_lost_node_of_another_shard_is_flagged(self) -> None:
+        learner = self.cluster.prepare_member(1, "--learner")
+        self.cluster.start([learner])
+        self.browser.comes_true(f"document.body.innerText.includes('{learner.name}') && !document.body.innerText.includes('not serving')")
+        learner.kill()
+        self.browser.reads(f"Node {learner.name} of shard 1 is not serving.")
+
+    def an_outage_comes_before_other_problems(self) -> None:
+        info = {f"health_{part}{i}": value for i, rule in enumerate(["archiver_missing", "shard_unreachable"])
+                for part, value in (("rule", rule), ("severity", "problem"))}
+        assert self.browser.evaluate(f"""import(new URL('verdict.js', document.querySelector('script').src))
+            .then((verdict) => verdict.judge({json.dumps({"info": info})})[0].rule)""") == "shard_unreachable"
+
     def only_a_scan_can_skip_shards(self) -> None:
         for shards, words, reply in (("1", ["DBSIZE"], "only to SCAN"), ("1,", ["SCAN", "0"], "shard numbers"),
                                      ("64", ["SCAN", "0"], "shard numbers"), ("0,1", ["SCAN", "0"], '"foo"')):
@@ -132,6 +145,8 @@ STEPS = [
     Visit.a_foreign_key_is_forwarded,
     Visit.the_backup_command_replaces_the_download,
     Visit.another_shard_that_is_nearly_full_is_flagged,
+    Visit.a_lost_node_of_another_shard_is_flagged,
+    Visit.an_outage_comes_before_other_problems,
     Visit.only_a_scan_can_skip_shards,
     Visit.keys_of_healthy_shards_are_listed,
     Visit.a_lost_shard_and_its_move_are_shown,
