@@ -20,7 +20,7 @@ def restored_values(build, file, keys):
     done = quorumctl(build, "restore", file, node.data, "--id", node.name, "--raft", f"127.0.0.1:{node.raft}")
     with copy:
         assert done.returncode == 0 and "lacks all keys" in done.stderr, done
-        assert "no keys of the excluded shards" in done.stdout
+        assert "no keys of the missing slots" in done.stdout
         values = node.ask("MGET", *keys)
         node.ask("DEL", *keys)  # no lock was restored
     return values

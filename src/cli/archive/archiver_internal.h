@@ -123,6 +123,7 @@ struct archiver {
         uint64_t set;                   /* to which new snapshots belong; 0: none yet */
         struct complaint store_complaint;
         struct complaint point_complaint;
+        struct complaint slot_complaint;
         struct follower *followers[LIMIT_SHARDS];
         struct ctl_target nodes[LIMIT_SHARDS]; /* of the open tracks that are reachable */
         struct archive handles[ARCHIVER_HANDLES];

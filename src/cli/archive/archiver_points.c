@@ -184,6 +184,22 @@ static void note_delay(struct archiver *archiver)
     }
 }
 
+/* With the lock held. The points continue, because they save the writes to all other slots. */
+static void note_conflict(struct archiver *archiver)
+{
+    struct complaint *complaint = &archiver->session.slot_complaint;
+    for (uint32_t i = 0; i < archiver->view.count; i++) {
+        if (archiver->view.shards[i].has_conflict) {
+            archiver_complain(
+                complaint, 0,
+                CTL_SHARD_CONFLICT
+                ". A restore of the new points may lack data of those slots; see docs/recovery.md",
+                archiver->view.shards[i].number);
+            return;
+        }
+    }
+}
+
 /* A standby may have taken over while this archiver was suspended or cut off. */
 static bool may_publish(struct archiver *archiver, struct archive *archive,
                         const struct archive_point *sent, uint32_t count)
@@ -214,6 +230,7 @@ static uint32_t collect(struct archiver *archiver, struct archive *archive,
     while (is_read && count < BATCH_POINTS && !archiver_is_stopping()) {
         struct track *unscanned;
         note_time(archiver);
+        note_conflict(archiver);
         if (publish_add_point(tracks, batch, &count)) {
             continue;
         }

@@ -40,23 +40,36 @@ static enum result settle(const char *path, struct shard_state *states, uint32_t
     return RESULT_CONFLICT;
 }
 
-/* Only a backup that was taken with --exclude is a set without all slots. */
-static enum result settle_set(const char *path, struct ctl_parts *parts)
+static void warn_of_slots(const struct slot_set *slots, const char *loss, const char *cause)
+{
+    if (slot_set_count(slots) > 0) {
+        struct buf text = {0};
+        slot_set_format(slots, ',', &text);
+        (void)fprintf(
+            stderr,
+            "quorumctl: warning: this data lacks %s the %u slots %.*s. %s lost part of a move. For "
+            "complete data, use a backup or a time from before the failure; see docs/recovery.md\n",
+            loss, slot_set_count(slots), (int)buf_size(&text), (const char *)buf_slice(&text).bytes,
+            cause);
+        buf_deinit(&text);
+    }
+}
+
+/* quorumctl backup refuses a slot conflict, but an archiver keeps saving the writes. */
+static enum result settle_set(const char *path, bool is_replayed, struct ctl_parts *parts)
 {
     char error[CTL_ERROR_BYTES];
+    if (is_replayed) {
+        shard_owners_resolve(parts->states, parts->count, &parts->disputed);
+    }
     if (!shard_owners_settle_some(parts->states, parts->count, &parts->missing, error)) {
         return settle(path, parts->states, parts->count);
     }
-    if (slot_set_count(&parts->missing) > 0) {
-        struct buf slots = {0};
-        slot_set_format(&parts->missing, ',', &slots);
-        (void)fprintf(stderr,
-                      "quorumctl: warning: this backup was taken with --exclude, and lacks all "
-                      "keys of the %u slots %.*s\n",
-                      slot_set_count(&parts->missing), (int)buf_size(&slots),
-                      (const char *)buf_slice(&slots).bytes);
-        buf_deinit(&slots);
-    }
+    warn_of_slots(&parts->disputed, "any writes that the former owner still accepted for",
+                  "They had two owners, because a recovery");
+    warn_of_slots(&parts->missing, "all keys of",
+                  is_replayed ? "They had no owner, because a recovery"
+                              : "Either --exclude left them out, or a recovery");
     return RESULT_OK;
 }
 
@@ -103,7 +116,8 @@ static enum result open_parts(const char *path, const struct reshard_point *poin
         result = open_next(parts);
     }
     if (result == RESULT_OK) {
-        result = is_set ? settle_set(path, parts) : settle(path, parts->states, parts->count);
+        result = is_set ? settle_set(path, point != NULL, parts)
+                        : settle(path, parts->states, parts->count);
     }
     if (result != RESULT_OK) {
         ctl_parts_close(parts);

@@ -16,7 +16,8 @@ struct ctl_parts {
     struct state_db dbs[LIMIT_SHARDS]; /* by ascending shard */
     /* As shard_owners_settle leaves them: only the keys of the owned slots are data. */
     struct shard_state states[LIMIT_SHARDS];
-    struct slot_set missing; /* the slots of the shards that --exclude has left out */
+    struct slot_set missing;  /* the slots that --exclude has left out, or a recovery has lost */
+    struct slot_set disputed; /* the slots that had two owners */
     struct reshard_point point;
 };
 
@@ -26,7 +27,8 @@ struct ctl_parts {
  * slots, which a warning names, and is verified row by row. The result borrows path. */
 MUST_CHECK enum result ctl_parts_open(const char *path, struct ctl_parts **out);
 /* As ctl_parts_open, for a file that a replay has just written, and a caller that reads every row
- * through a cursor. The cursor verifies the rows, so this function does not. */
+ * through a cursor. The cursor verifies the rows, so this function does not. Slots may have two
+ * owners, which a warning names: see shard_owners_resolve. */
 MUST_CHECK enum result ctl_parts_open_replayed(const char *path, struct reshard_point point,
                                                struct ctl_parts **out);
 /* NULL is allowed. */

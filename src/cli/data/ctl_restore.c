@@ -189,9 +189,11 @@ static void print_resharded(const struct offline_restore *restore, const char *f
     ctl_text_time(&out, time_ms);
     if (place.count == 1) {
         buf_append_format(&out, ".\nIt has %s, as an unsharded cluster",
-                          slot_set_count(&reshard->parts->missing) == 0
-                              ? "all data"
-                              : "no keys of the excluded shards, and all other data");
+                          slot_set_count(&reshard->parts->missing) > 0
+                              ? "no keys of the missing slots, and all other data"
+                          : slot_set_count(&reshard->parts->disputed) > 0
+                              ? "the data of one owner of each slot"
+                              : "all data");
     } else {
         struct shard_id cluster = ctl_reshard_cluster(reshard->parts, place.count);
         struct slot_range slots = reshard_place_slots(place, reshard->parts->point.identity != 0);

@@ -17,15 +17,44 @@ static bool is_accepted(const struct shard_state *source, const struct shard_sta
     return false;
 }
 
+static void release_accepted(struct shard_state *states, uint32_t count)
+{
+    for (struct shard_state *state = states; state < states + count; state++) {
+        if (state->move.phase == MOVE_FROZEN && is_accepted(state, states, count)) {
+            slot_set_remove(&state->owned, &state->move_slots);
+        }
+    }
+}
+
+static bool is_later(const struct move_report *move, const struct move_report *other)
+{
+    return move->number != other->number
+               ? move->number > other->number
+               : move->phase == MOVE_ACCEPTED && other->phase != MOVE_ACCEPTED;
+}
+
+void shard_owners_resolve(struct shard_state *states, uint32_t count, struct slot_set *disputed)
+{
+    release_accepted(states, count);
+    for (uint32_t i = 0; i < count; i++) {
+        for (uint32_t j = 0; j < i; j++) {
+            const bool wins = is_later(&states[i].move, &states[j].move);
+            struct slot_set *loser = &states[wins ? j : i].owned;
+            struct slot_set lost = *loser;
+            slot_set_remove(loser, &states[wins ? i : j].owned);
+            slot_set_remove(&lost, loser);
+            slot_set_add(disputed, &lost);
+        }
+    }
+}
+
 bool shard_owners_settle_some(struct shard_state *states, uint32_t count, struct slot_set *missing,
                               char *error)
 {
     struct slot_set all = {{0}};
+    release_accepted(states, count);
     for (uint32_t i = 0; i < count; i++) {
         struct shard_state *state = &states[i];
-        if (state->move.phase == MOVE_FROZEN && is_accepted(state, states, count)) {
-            slot_set_remove(&state->owned, &state->move_slots);
-        }
         if (!shard_id_equals(&state->cluster, &states[0].cluster)) {
             (void)snprintf(error, CTL_ERROR_BYTES, "shard %u belongs to another cluster",
                            state->number);

@@ -18,4 +18,8 @@ MUST_CHECK bool shard_owners_settle(struct shard_state *states, uint32_t count, 
 MUST_CHECK bool shard_owners_settle_some(struct shard_state *states, uint32_t count,
                                          struct slot_set *missing, char *error);
 
+/* Gives each slot with several owners to the one with the latest move, because the others have lost
+ * the end of a move in a recovery. Adds these slots to disputed. */
+void shard_owners_resolve(struct shard_state *states, uint32_t count, struct slot_set *disputed);
+
 #endif

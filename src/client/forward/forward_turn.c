@@ -134,8 +134,9 @@ static void time_out(const struct run *run)
                        run->refusing_shard);
     } else if (run->refusal == CALL_MOVED || run->refusal == CALL_FROZEN) {
         (void)snprintf(error, sizeof(error),
-                       "CLUSTERDOWN a slot is being handed over to another shard, and that cannot "
-                       "be completed until both have a leader. The command was not run");
+                       "CLUSTERDOWN a slot is being handed over to another shard, but one of the "
+                       "two has no leader, or a recovery has lost part of the move; quorumctl "
+                       "doctor shows which. The command was not run");
     } else {
         (void)snprintf(error, sizeof(error),
                        "CLUSTERDOWN shard %u has no leader, or this node cannot reach it. The "

@@ -56,6 +56,22 @@ UNIT_TEST(reshard, every_slot_needs_exactly_one_owner_in_one_cluster)
     CU_ASSERT_STRING_EQUAL(error, "shard 0 is missing");
 }
 
+UNIT_TEST(reshard, the_later_move_decides_between_two_owners)
+{
+    struct slot_set disputed = {{0}};
+    freeze(MOVE_ACCEPTED);
+    shard_owners_resolve(states, 2, &disputed);
+    CU_ASSERT_EQUAL(slot_set_count(&disputed), 0);
+    for (uint64_t number = 6; number <= 8; number++) {
+        freeze(MOVE_ACCEPTED);
+        states[0].move = (struct move_report){.number = number, .phase = MOVE_THAWED};
+        shard_owners_resolve(states, 2, &disputed);
+        CU_ASSERT(shard_owners_settle(states, 2, error));
+        CU_ASSERT_EQUAL(slot_set_count(&disputed), 100);
+        CU_ASSERT_EQUAL(slot_set_count(&states[1].owned), number <= 7 ? 100 : 0);
+    }
+}
+
 UNIT_TEST(reshard, slots_are_spread_evenly_without_gaps)
 {
     CU_ASSERT_EQUAL(reshard_place_slots((struct reshard_place){1, 3}, false).first, 5461);
