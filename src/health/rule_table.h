@@ -59,8 +59,9 @@ RULE(not_ready, WARNING, LAG, MEMBER, "{node} is not ready: {1}", "",
 /* ---- What the deployment should have ---- */
 RULE(member_missing, PROBLEM, GENERAL, SHARD, "expected nodes are not members: {1}",
      "start them (install.sh in a deployment), and check their logs; if they were removed on "
-     "purpose, update expected-members (quorumctl init remove-machine); if a restore left them in "
-     "the old cluster, run install.sh --set-aside and then install.sh on them",
+     "purpose, update expected-members (quorumctl init remove-machine); if a restore or a "
+     "recovery left them in the old cluster, run install.sh --set-aside SHARD and then install.sh "
+     "on them",
      .alert = "QuorumDeploymentIncomplete")
 RULE(roles_differ, WARNING, GENERAL, SHARD,
      "expected-members lists the voters first, but the learners are {1}",

@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 import shutil
 import ssl
 import subprocess
@@ -276,6 +277,17 @@ def test_voters_bootstrap_only_beside_an_empty_standby(build, tmp_path, shards, 
         assert f"not members: {standby}; the voters have no data" in " ".join(control("doctor").stdout.split())
         with started(build, tmp_path, [standby], shards):
             await_decision(f"the standby {standby} has data")
+
+
+@only_files
+@pytest.mark.parametrize(("words", "stopped"), [("", ["-archive", "@0", "@1", "@2"]), ("2 1", ["@1", "@2"]), ("12", []), ("1 all", None)])
+def test_only_the_named_shards_are_set_aside(build, tmp_path, words, stopped):
+    init(build, tmp_path, "a", "--shards", 3)
+    folder = tmp_path / "machines/a"
+    stubs = "".join(f"{name}() {{ :; }}\n" for name in ("check_machine", "check_folder", "is_deployed", "read_options", "data_of", "move_aside"))
+    main = (folder / "install.sh").read_text().split("\naction=")[1].split("check_nodes")[0]
+    done = run_installation_step(build, folder, f"{stubs}disable() {{ echo $1; }}; set -- --set-aside {words}; action={main}", is_active=True)
+    assert (done.returncode, re.findall("quorum(.+)", done.stdout)) == (int(stopped is None), stopped or []), done
 
 
 @pytest.mark.one_topology(1, "it checks one data directory")

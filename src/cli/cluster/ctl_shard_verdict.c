@@ -13,8 +13,9 @@ enum { UNEVEN_SLOTS_PERCENT = 10, UNEVEN_MEMORY_BYTES = 64 * 1024 * 1024 };
 
 #define OFFLINE_REMEDY                                                                             \
     "start its nodes; if they run, ask one of them with quorumctl doctor, and check that all "     \
-    "shards reach each other's Raft ports; if all are lost, or their replacement is "              \
-    "unfinished, run quorumctl shard replace"
+    "shards reach each other's Raft ports; if only a standby is left, recover it "                 \
+    "(docs/standby.md); if all are lost, or their replacement is unfinished, run "                 \
+    "quorumctl shard replace"
 
 /* An idle leader reports every three seconds. */
 enum { REPORT_OVERDUE_MS = 3500, REPORT_LOOKS = 16, REPORT_PAUSE_US = 250000 };

@@ -88,8 +88,8 @@ static const char *explain_silence(const struct ctl_node *node, struct silence *
     }
     if (is_in_other_cluster(node)) {
         return "a restore or a recovery creates a new cluster; restart the nodes of the old one "
-               "with empty data directories (in a deployment, install.sh --set-aside and then "
-               "install.sh)";
+               "with empty data directories (in a deployment, install.sh --set-aside SHARD and "
+               "then install.sh)";
     }
     if (ctl_error_is(node->error, CTL_SURVEY_NO_ADDRESS)) {
         return "quorumctl can examine only a node that runs and has a Redis port";

@@ -152,10 +152,12 @@ void doctor_examine_shards(struct ctl_shards *shards, doctor_examine *examine,
             ctl_spanning_ask(&spanning, survey);
         } else {
             ctl_findings_add(out, CTL_PROBLEM, "%s", error);
-            ctl_findings_remedy(out,
-                                strstr(error, "WRONGPASS") != NULL
-                                    ? "give all nodes the same password (requirepass)"
-                                    : "start its nodes, or check the addresses that they announce");
+            ctl_findings_remedy(
+                out, strstr(error, "WRONGPASS") != NULL
+                         ? "give all nodes the same password (requirepass)"
+                         : "start its nodes, or check the addresses that they announce; if a "
+                           "failover left this shard out, keep the old region off, and rebuild "
+                           "only this shard (\"Rebuild from one machine\" in docs/recovery.md)");
         }
         ctl_survey_release(survey);
     }

@@ -3,6 +3,7 @@
 #
 #     sudo ./install.sh                       run it again after each change; it restarts no node
 #     sudo ./install.sh --set-aside           stops the services and moves their data aside, before a restore
+#     sudo ./install.sh --set-aside SHARD...  stops only these shards, such as 1 2, and moves their data aside
 #     sudo ./install.sh --restore [OPTION...]  first restores the archive; options of quorumctl restore
 #     sudo ./retire-shard.sh NUMBER           stops the node of a removed shard, and moves its files aside
 #
@@ -359,9 +360,14 @@ set_shard_aside() { # shard
 }
 
 # The services are disabled, so that a reboot starts no empty cluster.
-set_aside() {
-    disable quorum-archive
+set_aside() { # shards... (default: all)
+    for shard; do
+        case $shard in '' | *[!0-9]*) fail "--set-aside takes the numbers of shards, such as 0, but got '$shard'" ;; esac
+        case " $SHARDS " in *" $shard "*) ;; *) echo "This machine has no node of shard $shard." ;; esac
+    done
+    [ $# != 0 ] || disable quorum-archive
     for shard in $SHARDS; do
+        case " ${*:-$shard} " in *" $shard "*) ;; *) continue ;; esac
         ! is_deployed "$settings/$shard.conf" || set_shard_aside "$shard"
     done
     # Version 0.5.0 left the files of the package's single node there.
@@ -463,13 +469,14 @@ fi
 . "$source/machine.env"
 action=${1:-}
 case $#$action in
-0 | 1--set-aside | "$#--restore") ;;
-*) fail 'the options are --set-aside, or --restore followed by options of quorumctl restore' ;;
+0 | "$#--set-aside" | "$#--restore") ;;
+*) fail 'the options are --set-aside [SHARD...], or --restore followed by options of quorumctl restore' ;;
 esac
 check_machine
 check_folder
 if [ "$action" = --set-aside ]; then
-    set_aside
+    shift
+    set_aside "$@"
     exit
 fi
 check_nodes

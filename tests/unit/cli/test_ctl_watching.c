@@ -237,14 +237,14 @@ UNIT_TEST(ctl_doctor, explains_a_standby_in_another_cluster)
 {
     open_nodes("abc");
     set_info(A, LEADS "expected_members:a,b,c,d\r\n");
-    EXPECT_NO_TEXT(
-        ASK(A, "doctor", CTL_NO, "...members: d; ...--set-aside and then install.sh on them\n..."),
-        "...fail-over...");
+    EXPECT_NO_TEXT(ASK(A, "doctor", CTL_NO,
+                       "...members: d; ...--set-aside SHARD and then install.sh on them\n..."),
+                   "...fail-over...");
     set_info(A, LEADS "expected_members:d,a,b,c\r\n");
     (void)ASK(A, "doctor", CTL_NO,
               "...members: d; ...init fail-over; otherwise start them...on them\n...");
     set_info(C, "raft_cluster_id:cd\r\nraft_leader_id:\r\n");
-    EXPECT_NO_TEXT(ASK(C, "doctor", CTL_NO, "...formed another cluster...--set-aside..."),
+    EXPECT_NO_TEXT(ASK(C, "doctor", CTL_NO, "...formed another cluster...--set-aside SHARD..."),
                    "...restart it...");
     close_nodes();
 }

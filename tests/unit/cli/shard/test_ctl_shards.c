@@ -174,7 +174,7 @@ UNIT_TEST(ctl_shards, doctor_compares_the_shards)
     fake_run(
         "doctor", CTL_NO,
         "...warning  shard 1: the option shard-of of n is wrong: it is this cluster\n"
-        "problem  cannot reach shard 2 (...\n"
+        "problem  cannot reach shard 2 (...keep the old region off...\n"
         "warning  n of shard 0 runs 1.0+, but n of shard 1 runs 2.0+; ...\n"
         "warning  n of shard 0 has cluster-enabled yes, but n of shard 1 has cluster-enabled no"
         "...\nwarning  shard 2 owns no slots; ...\n"
