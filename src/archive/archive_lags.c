@@ -114,8 +114,11 @@ static void add_lags(struct archive_lags *lags, const struct archive_leg *leg,
     }
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         struct shard_lag *lag = &lags->shards[shard];
-        if (leg->step_ms != 0) {
-            /* A punctual mark after a step does not prove that the clock was right before. */
+        const struct archive_part *part = archive_point_part(&later->point, shard);
+        if (leg->step_ms != 0 ||
+            (part != NULL && !shard_id_equals(&part->group.id, &lag->last.group.id))) {
+            /* A punctual mark after a step, or of another group, does not prove that the clock was
+             * right before. */
             widen(&lag->late, lag->open);
             end_lag(lags, lag, false);
         } else if ((punctual >> shard & 1) != 0) {
@@ -247,6 +250,10 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
         /* After an election or a step, these times may select a later point. */
         add_range(lags, leg.has_election || leg.step_ms != 0 ? leg.number : UINT64_MAX,
                   leg.from_ms + later_of(covered_ms, 0) + 1, leg.from_ms + leg.span_ms);
+        if (leg.step_ms != 0 && covered_ms < leg.span_ms) {
+            const int64_t from_ms = leg.to_ms - leg.span_ms + later_of(covered_ms, 0) + 1;
+            append_range(lags, (struct lag_range){{from_ms, leg.to_ms}, leg.number, true});
+        }
     }
     for (uint32_t at = 0; leg.has_recorded_step && is_read && at < later->point.count; at++) {
         const struct archive_part *part = &later->point.parts[at];

@@ -105,15 +105,16 @@ static bool check_cover(struct archive_moment *moment, const struct hit *hit)
 
 /* ---- Between the points of one shard ---- */
 
-/* Follows the clock to the entry. False: it has a step that no point shows yet. Such a step does
- * not count for the times that quorumctl times lists, because that command cannot know of it. */
-static bool follow_clock(const struct archive_moment *moment, struct log_time *time,
-                         const struct raft_entry *entry)
+/* Follows the clock to the entry. False: it has a step after that point's mark. quorumctl times
+ * does not connect such a step with the time, so it must not make a listed time ambiguous. */
+static bool follow_clock(const struct archive_moment *moment, const struct archive_point *last,
+                         struct log_time *time, const struct raft_entry *entry)
 {
     struct log_time next = *time;
-    if (log_time_follow(&next, entry) != 0 && moment->newest->number != 0 &&
-        time->mark >= moment->newest->number &&
-        (moment->after.point.number != 0 || moment->until_ms == moment->before.point.clock_ms)) {
+    const bool is_listed =
+        moment->after.point.number != 0 || moment->until_ms == moment->before.point.clock_ms;
+    if (log_time_follow(&next, entry) != 0 && is_listed && last->number != 0 &&
+        time->mark >= last->number) {
         return false;
     }
     *time = next;
@@ -134,7 +135,9 @@ static bool search_log(const struct archive_moment *moment, struct log_search *o
     while ((log.index <= step_until || log.index == part->cut ||
             log_time_now(&time) <= moment->until_ms) &&
            (step = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
-        if (!follow_clock(moment, &time, &log.current.entry)) {
+        if (!follow_clock(moment,
+                          moment->after.point.number != 0 ? &moment->after.point : moment->newest,
+                          &time, &log.current.entry)) {
             step = ARCHIVE_LOG_END;
             break;
         }
@@ -209,7 +212,7 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
         ARCHIVE_HINT(archive, add_progress, object.size);
         while (is_loaded && continues && archive_segment_next(&segment, &entry)) {
             if (entry.entry.index > index &&
-                (continues = follow_clock(moment, &time, &entry.entry))) {
+                (continues = follow_clock(moment, moment->newest, &time, &entry.entry))) {
                 index = entry.entry.index;
                 log_search_take(&entries, &time, &entry.entry);
                 first = first.index == 0 ? entries.last : first;

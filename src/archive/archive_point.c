@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "wire/shard/shard_mark.h"
 
 enum { KIND = ARCHIVE_POINTS_KIND };
@@ -239,8 +240,11 @@ bool archive_sets_list(struct archive *archive, struct archive_sets *out)
     }
     archive_cursor_begin(&cursor, &tree, 0);
     while (archive_cursor_next(&cursor, &set)) {
-        /* The note hides the earlier sets only while its own set exists. */
-        out->count = set.key == kept.key && set.detail == kept.detail ? 0 : out->count;
+        /* The note hides the earlier sets only if a later one exists. */
+        if (set.key > kept.key || (set.key == kept.key && set.detail >= kept.detail)) {
+            out->count = 0;
+            kept.key = UINT64_MAX;
+        }
         if (out->count == 0 || set.key > out->items[out->count - 1].key) {
             out->items = mem_grow(out->items, out->count, &out->capacity, sizeof(set));
             out->items[out->count++] = set;
@@ -463,22 +467,16 @@ bool archive_points_find(struct archive *archive, int64_t time_ms, struct archiv
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
     struct archive_point unused;
-    struct archive_object last;
     after = after == NULL ? &unused : after;
     time_ms = time_ms < 0 ? 0 : time_ms;
-    /* The reading must begin early enough to meet any point that hides the result. */
-    for (int64_t from_ms = time_ms - 2 * RIVAL_MS;; from_ms = (int64_t)last.key - RIVAL_MS) {
-        if (!read_around(archive, from_ms < 0 ? 0 : from_ms, time_ms, before, after)) {
+    /* The reading begins with a manifest that ends well before the result, so that it meets any
+     * point that hides the result. */
+    struct archive_object first = {.key = (uint64_t)time_ms};
+    do {
+        if (!archive_tree_find_last(&tree, minus_u64(first.key, 2 * RIVAL_MS), &first) ||
+            !read_around(archive, (int64_t)first.key, time_ms, before, after)) {
             return false;
         }
-        if (from_ms <= 0 || from_ms <= before->time_ms - RIVAL_MS) {
-            return true;
-        }
-        if (!archive_tree_find_last(&tree, (uint64_t)from_ms - 1, &last)) {
-            return false;
-        }
-        if (last.key == 0 || (int64_t)last.key < before->time_ms - RIVAL_MS) {
-            return true;
-        }
-    }
+    } while (first.key != 0 && (int64_t)first.key > before->time_ms - RIVAL_MS);
+    return true;
 }

@@ -113,6 +113,7 @@ static void add_leg(struct printing *printing, const struct timed_point *point,
     if (last != NULL && can_join(last, &leg)) {
         last->to_ms = leg.to_ms;
         last->to_earliest_ms = leg.to_earliest_ms;
+        last->has_recorded_step = leg.has_recorded_step;
         last->span_ms += leg.span_ms;
         last->number = later->point.number;
         return;

@@ -203,7 +203,8 @@ static bool advance_over_steps(struct walking *walking, int64_t from_ms, int64_t
     while (is_read && archive_cursor_next(&cursor, &object) && (int64_t)object.detail <= to_ms) {
         run = object.detail == key + 1 ? run + 1 : 0;
         if (run > 0 && (run <= RUN_MANIFESTS || (run & (run - 1)) == 0)) {
-            is_read = (run > 1 || advance_to_key(walking, (int64_t)key, false)) &&
+            is_read = ((int64_t)key <= walking->last.point.time_ms ||
+                       advance_to_key(walking, (int64_t)key, false)) &&
                       advance_to_key(walking, (int64_t)object.detail, false);
         }
         key = object.key;

@@ -122,6 +122,8 @@ UNIT_TEST(archive_point, a_point_that_a_stale_one_hides_is_not_missing)
     put_point(&archive, 6, 90);
     CU_ASSERT(archive_points_find(&archive, 150, &before, &after) &&
               after.previous == before.number);
+    put_point(&archive, 6, 3600000);
+    CU_ASSERT(archive_points_find(&archive, INT64_MAX, &before, NULL) && before.number == 7);
     sim_store_deinit(&store);
 }
 
