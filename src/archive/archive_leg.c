@@ -7,7 +7,8 @@
 
 struct archive_leg archive_leg_of(const struct timed_point *point, const struct timed_point *later)
 {
-    struct archive_leg leg = {.from_ms = point->point.clock_ms,
+    struct archive_leg leg = {.number = UINT64_MAX,
+                              .from_ms = point->point.clock_ms,
                               .to_ms = later == NULL ? NEVER_MS : later->point.clock_ms,
                               .from_earliest_ms = point->earliest_ms,
                               .to_earliest_ms = (later == NULL ? point : later)->earliest_ms};
@@ -109,7 +110,7 @@ static bool lags_at_time(struct leg_search *search, const struct archive_leg *le
 struct leg_outcome leg_search_take(struct leg_search *search, const struct archive_leg *leg)
 {
     struct leg_outcome outcome = {.is_hit = true};
-    struct leg_hit hit = {.elapsed_ms = 0};
+    struct leg_hit hit = {.number = leg->number};
     const bool has_step = leg->step_ms != 0;
     const bool is_before =
         !search->has_hit && leg_search_is_within(search, leg->from_ms, leg->from_ms + leg->span_ms);

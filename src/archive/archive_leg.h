@@ -21,7 +21,7 @@ struct archive_leg {
     int64_t to_earliest_ms;
     int64_t span_ms; /* how long it really took */
     int64_t step_ms;
-    uint64_t number; /* of its last point */
+    uint64_t number; /* of its last point; UINT64_MAX: it has none */
     bool has_election;
     bool has_recorded_step; /* by the archiver, even if the marks do not show it */
     bool is_one_log;        /* a restore can end at any entry within it */
@@ -47,6 +47,7 @@ struct leg_search {
     int64_t until_ms;
     /* The legs that have the time. */
     struct leg_hit {
+        uint64_t number;    /* of the leg */
         int64_t elapsed_ms; /* from the leg's first point to the time */
         int64_t outage_ms;  /* the leg's span, if it has an election; otherwise 0 */
     } hits[LOG_SEARCH_HITS];

@@ -185,12 +185,12 @@ static int compare_ranges(const void *a, const void *b)
 static const char *find_ambiguity(const struct printing *printing, const struct archive_leg *end,
                                   struct leg_search *search)
 {
-    uint64_t number = UINT64_MAX; /* of the point that ends the stretch with the time */
     for (uint32_t i = 0; i < printing->count; i++) {
-        const struct archive_leg *stretch = &printing->stretches[i];
-        number = leg_search_take(search, stretch).is_hit ? stretch->number : number;
+        (void)leg_search_take(search, &printing->stretches[i]);
     }
-    number = leg_search_take(search, end).is_hit ? UINT64_MAX : number;
+    (void)leg_search_take(search, end);
+    const uint64_t number =
+        search->count == 0 ? UINT64_MAX : search->hits[search->count - 1].number;
     /* A clock that was ahead may have skipped a time that the right clock has not reached yet. */
     const bool is_unreached =
         search->count == 1 && number == UINT64_MAX &&

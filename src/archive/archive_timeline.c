@@ -147,7 +147,8 @@ static bool advance(struct walking *walking, const struct timed_point *later)
     struct timed_point *last = &walking->last;
     struct timed_point *between = mem_alloc(sizeof(*between));
     bool is_read = true;
-    while (is_read && last->point.number != 0 && later->point.previous > last->point.number &&
+    /* A second archiver may have published the numbers that the later point has skipped. */
+    while (is_read && last->point.number != 0 && later->point.number > last->point.number + 1 &&
            (surrounds_time(walking, later) || timed_point_step(last, later) != 0 ||
             later->point.stepped_ms > last->point.time_ms)) {
         if (!find_between(walking, &later->point, between)) {

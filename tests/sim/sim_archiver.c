@@ -586,7 +586,12 @@ void sim_archiver_run(struct sim_audit *audit)
     self->has_faults = false;
     self->is_ending = true;
     run_round(self, NULL);
-    run_round(self, NULL); /* After a restart, the first one only reads the earlier marks back. */
+    self->stale_count = 0;
+    /* A late batch may end the session, whose first round then only reads the earlier marks back.
+     */
+    for (int i = 0; i < 3; i++) {
+        run_round(self, NULL);
+    }
     for (int i = 0; i < LAST_ROUNDS_MAX && run->is_complete && awaits_mark(self); i++) {
         sim_archive_request_mark(run);
         run_round(self, NULL);
