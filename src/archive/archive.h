@@ -51,7 +51,8 @@ struct archive {
     const char *location;
     struct shard_id cluster;
     uint64_t listings;    /* of the folders of archive_tree.h, so far */
-    int64_t kept_from_ms; /* the key of the oldest set's point, as archive_sets_list saw it last */
+    uint64_t kept_set;    /* the oldest set, as archive_sets_list saw it last */
+    int64_t kept_from_ms; /* the key of its point */
     bool has_replaced_id; /* archive_settle_id has given a new ID to an archive that lost its own */
     enum store_outcome outcome;
     char error[ARCHIVE_ERROR_BYTES];

@@ -277,6 +277,7 @@ static bool find_complete(struct search *search, const struct omissions *omissio
     struct archive_points points;
     uint64_t lagging = omissions->shards & ~timed_point_punctual_shards(&last);
     bool is_read = true;
+    bool has_step = false;
     archive_points_begin(&points, moment->archive, last.point.time_ms + 1);
     for (int count = 0; is_read && count <= LAG_POINTS && (count == 0 || lagging != 0);) {
         if (!archive_points_next(&points)) {
@@ -284,17 +285,26 @@ static bool find_complete(struct search *search, const struct omissions *omissio
             if (!points.has_failed || points.cursor.has_failed) {
                 break;
             }
-        } else if (has_all(&points.current, omissions)) {
-            struct timed_point next = {.point = points.current};
+            continue;
+        }
+        const bool is_complete = has_all(&points.current, omissions);
+        struct timed_point next = {.point = points.current};
+        /* As in archive_lags.c, only the difference between neighbours is a step. Those of version
+         * 0.4.0 are skipped, because each would need its log. */
+        if (is_complete || next.point.parts[0].mark.time.is_known) {
             is_read = timed_point_read(moment->archive, &next);
+            has_step |=
+                next.point.number > last.point.number && timed_point_step(&last, &next) != 0;
+            last = next.point.number > last.point.number ? next : last;
+        }
+        if (is_complete) {
             const uint64_t late = omissions->shards & ~timed_point_punctual_shards(&next);
             moment->complete = count++ == 0 ? next : moment->complete;
-            if (timed_point_step(&last, &next) != 0) {
+            if (has_step) {
                 lagging |= count == 1 ? late : 0;
                 break;
             }
             lagging &= late;
-            last = next;
         }
     }
     archive_points_close(&points);

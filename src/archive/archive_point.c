@@ -36,6 +36,18 @@ bool archive_point_reuses_first(const struct archive_point *point)
     return mark->basis != 0 && mark->time.mark < point->number;
 }
 
+bool archive_point_falls_behind(const struct archive_point *point,
+                                const struct archive_point *before, uint64_t set)
+{
+    for (uint32_t i = 0; i < point->count && point->set < set && set <= before->set; i++) {
+        const struct archive_part *known = archive_point_group_part(before, &point->parts[i].group);
+        if (known == NULL || archive_part_stored(&point->parts[i]).cut < known->snapshot) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const char *archive_point_gap_cause(const struct archive_point *point)
 {
     return point->is_lost ? "a part of a log was lost before it was archived, or damaged later"
@@ -238,6 +250,7 @@ bool archive_sets_list(struct archive *archive, struct archive_sets *out)
     if (!archive_tree_find_last(&notes, UINT64_MAX, &kept)) {
         return false;
     }
+    const uint32_t noted = kept.key != 0;
     archive_cursor_begin(&cursor, &tree, 0);
     while (archive_cursor_next(&cursor, &set)) {
         /* The note hides the earlier sets only if a later one exists. */
@@ -245,11 +258,17 @@ bool archive_sets_list(struct archive *archive, struct archive_sets *out)
             out->count = 0;
             kept.key = UINT64_MAX;
         }
-        if (out->count == 0 || set.key > out->items[out->count - 1].key) {
+        /* After a clock was set back, a late set may have a later point than the next one has. */
+        while (out->count > noted && set.detail < out->items[out->count - 1].detail) {
+            out->count--;
+        }
+        const struct archive_object *last = out->count == 0 ? NULL : &out->items[out->count - 1];
+        if (last == NULL || (set.key > last->key && set.detail >= last->detail)) {
             out->items = mem_grow(out->items, out->count, &out->capacity, sizeof(set));
             out->items[out->count++] = set;
         }
     }
+    archive->kept_set = out->count == 0 ? 0 : out->items[0].key;
     archive->kept_from_ms = out->count == 0 ? 0 : (int64_t)out->items[0].detail;
     return !cursor.has_failed;
 }
@@ -385,8 +404,10 @@ static bool comes_first(const struct archive_point *a, const struct archive_poin
 static bool follows_current(const struct archive_points *points, const struct archive_point *point)
 {
     const struct archive_point *current = &points->current;
-    const int64_t kept_from_ms = points->cursor.tree.archive->kept_from_ms;
+    const struct archive *archive = points->cursor.tree.archive;
+    const int64_t kept_from_ms = archive->kept_from_ms;
     return point->time_ms > current->time_ms &&
+           !archive_point_falls_behind(point, current, archive->kept_set) &&
            (point->number > current->number ||
             (current->time_ms < kept_from_ms && point->time_ms >= kept_from_ms));
 }
@@ -462,6 +483,15 @@ static bool read_around(struct archive *archive, int64_t from_ms, int64_t time_m
     return is_read;
 }
 
+static bool is_key_ahead(const struct archive_point *point)
+{
+    bool is_ahead = point->parts[0].mark.time.is_known;
+    for (uint32_t i = 0; i < point->count; i++) {
+        is_ahead &= point->time_ms > point->parts[i].mark.time_ms + RIVAL_MS;
+    }
+    return is_ahead;
+}
+
 bool archive_points_find(struct archive *archive, int64_t time_ms, struct archive_point *before,
                          struct archive_point *after)
 {
@@ -470,13 +500,16 @@ bool archive_points_find(struct archive *archive, int64_t time_ms, struct archiv
     after = after == NULL ? &unused : after;
     time_ms = time_ms < 0 ? 0 : time_ms;
     /* The reading begins with a manifest that ends well before the result, so that it meets any
-     * point that hides the result. */
+     * point that hides the result. After a step back, the keys of two archivers may differ by more,
+     * so it also goes back past the few manifests that a late batch can have. */
+    int extra = 2;
     struct archive_object first = {.key = (uint64_t)time_ms};
     do {
         if (!archive_tree_find_last(&tree, minus_u64(first.key, 2 * RIVAL_MS), &first) ||
             !read_around(archive, (int64_t)first.key, time_ms, before, after)) {
             return false;
         }
-    } while (first.key != 0 && (int64_t)first.key > before->time_ms - RIVAL_MS);
+    } while (first.key != 0 && ((int64_t)first.key > before->time_ms - RIVAL_MS ||
+                                (is_key_ahead(before) && extra-- > 0)));
     return true;
 }

@@ -142,6 +142,23 @@ static bool check_point(struct archive *archive, const struct archive_point *poi
     return is_sound;
 }
 
+/* Finds out whether a second archiver's point after that of the set needs an earlier set. */
+static bool find_straggler(struct archive *archive, const struct archive_point *first, bool *exists)
+{
+    struct archive_points points;
+    struct archive_point before = {.set = 0};
+    *exists = false;
+    archive_points_begin(&points, archive, first->time_ms);
+    while (!*exists && before.set <= first->set && archive_points_next(&points)) {
+        const struct archive_point *point = &points.current;
+        *exists = point->time_ms > first->time_ms &&
+                  archive_point_falls_behind(point, &before, first->set);
+        before = point->set >= first->set ? *point : before;
+    }
+    archive_points_close(&points);
+    return !points.has_failed || archive_is_damaged(archive);
+}
+
 /* ---- Deleting ---- */
 
 /* Finds the index below which no kept snapshot needs the group's log. A group without a kept
@@ -260,11 +277,13 @@ bool archive_keep_sets(struct archive *archive, struct archive_keep keep, struct
     if (!find_oldest_kept(archive, keep, &oldest)) {
         return false;
     }
-    bool is_done = oldest.key == 0
-                       ? trim_first_set(archive)
-                       : archive_set_load(archive, &oldest, &point) &&
-                             check_point(archive, &point) && delete_before(archive, &point);
-    *out = is_done && oldest.key != 0
+    bool waits = false; /* for the next set */
+    bool is_done = oldest.key == 0 ? trim_first_set(archive)
+                                   : archive_set_load(archive, &oldest, &point) &&
+                                         check_point(archive, &point) &&
+                                         find_straggler(archive, &point, &waits) &&
+                                         (waits || delete_before(archive, &point));
+    *out = is_done && oldest.key != 0 && !waits
                ? (struct archive_kept){archive_point_read_time(archive, &point), is_at_cuts(&point)}
                : (struct archive_kept){.from_ms = 0};
     return is_done;

@@ -141,6 +141,22 @@ UNIT_TEST(archive_point, an_expired_point_does_not_hide_that_of_the_oldest_set)
     sim_store_deinit(&store);
 }
 
+UNIT_TEST(archive_point, a_late_point_is_skipped_if_its_snapshot_has_expired)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_point kept = sound;
+    struct archive_object oldest;
+    struct archive_point found;
+    kept.set = 2;
+    kept.parts[1].snapshot = kept.parts[1].idle_from = 5;
+    put_point(&archive, sound.number + 1, sound.time_ms + 10);
+    CU_ASSERT(publish_batch(&archive, &kept, 1, &kept) &&
+              archive_set_find_oldest(&archive, &oldest));
+    CU_ASSERT(archive_points_find(&archive, INT64_MAX, &found, NULL) && found.set == 2);
+    sim_store_deinit(&store);
+}
+
 UNIT_TEST(archive_point, a_late_point_after_a_gap_hides_no_earlier_point)
 {
     struct sim_store store;
