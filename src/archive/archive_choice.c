@@ -335,7 +335,7 @@ static bool search_past_absences(struct choosing *choosing, uint64_t index)
     const struct archive_point *found = &choosing->out->chosen.point;
     const bool has_group = archive_point_group_part(found, group) != NULL;
     const bool is_first = group->number == SHARD_FIRST;
-    if (is_first ? !has_group || found->parts[0].mark.basis == 0 || found->parts[0].cut >= index
+    if (is_first ? has_group && (found->parts[0].mark.basis == 0 || found->parts[0].cut >= index)
                  : has_group && (choosing->after.number == 0 ||
                                  archive_point_group_part(&choosing->after, group) != NULL)) {
         return true;

@@ -232,9 +232,23 @@ static bool read_steps(struct archive_lags *lags, struct archive *archive,
     }
     archive_log_close(&log);
     if (is_hidden) {
-        append_range(lags, (struct lag_range){{from_ms, lags->open.to_ms}, number, true});
+        const int64_t to_ms = part->cut == UINT64_MAX ? lag->unpassed.to_ms : lags->open.to_ms;
+        append_range(lags, (struct lag_range){{from_ms, to_ms}, number, true});
     }
     return is_read && (outcome != ARCHIVE_LOG_FAILED || archive_is_damaged(archive));
+}
+
+bool archive_lags_read_omitted(struct archive_lags *lags, struct archive *archive,
+                               const struct archive_point *newest)
+{
+    bool is_read = true;
+    for (uint32_t shard = 0; is_read && shard < LIMIT_SHARDS; shard++) {
+        const struct archive_part *last = &lags->shards[shard].last;
+        const struct archive_part rest = {.group = last->group, .cut = UINT64_MAX};
+        is_read = !last->mark.time.is_known || archive_point_part(newest, shard) != NULL ||
+                  read_steps(lags, archive, newest, &rest, newest->number);
+    }
+    return is_read;
 }
 
 bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,

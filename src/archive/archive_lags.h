@@ -48,5 +48,9 @@ void archive_lags_take(struct archive_lags *lags, const struct timed_point *poin
 MUST_CHECK bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
                                       const struct timed_point *point,
                                       const struct timed_point *later);
+/* Call this last. It adds the steps in the remaining logs of the shards that the newest point
+ * omits. */
+MUST_CHECK bool archive_lags_read_omitted(struct archive_lags *lags, struct archive *archive,
+                                          const struct archive_point *newest);
 
 #endif

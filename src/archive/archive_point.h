@@ -83,8 +83,7 @@ const struct archive_part *archive_point_group_part(const struct archive_point *
                                                     const struct archive_group *group);
 /* Whether shard 0 has not marked the point, which has its part of an earlier one instead. */
 bool archive_point_reuses_first(const struct archive_point *point);
-/* Whether the point may need a snapshot from before the set, although an earlier point does not.
- * Only the points of two archivers can be in that order. */
+/* Whether the point may need a snapshot from before the set, although an earlier point does not. */
 bool archive_point_falls_behind(const struct archive_point *point,
                                 const struct archive_point *before, uint64_t set);
 /* Why the gap before the point has no points. */

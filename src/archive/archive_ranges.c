@@ -242,6 +242,8 @@ static void check_ranges(struct printing *printing)
     }
     const struct archive_leg end = archive_leg_of(&newest, NULL);
     archive_lags_take(&printing->lags, &newest, NULL);
+    (void)goes_on(printing,
+                  !archive_lags_read_omitted(&printing->lags, printing->archive, &newest.point));
     sort_stable(printing->listed, printing->listed_count, sizeof(*printing->listed),
                 compare_ranges);
     for (uint32_t i = 0; i < printing->listed_count;) {

@@ -142,11 +142,12 @@ static bool check_point(struct archive *archive, const struct archive_point *poi
     return is_sound;
 }
 
-/* Finds out whether a second archiver's point after that of the set needs an earlier set. */
+/* Finds out whether a point after that of the set needs an earlier set, because a second archiver
+ * has published it or a shard was replaced. */
 static bool find_straggler(struct archive *archive, const struct archive_point *first, bool *exists)
 {
     struct archive_points points;
-    struct archive_point before = {.set = 0};
+    struct archive_point before = *first;
     *exists = false;
     archive_points_begin(&points, archive, first->time_ms);
     while (!*exists && before.set <= first->set && archive_points_next(&points)) {
