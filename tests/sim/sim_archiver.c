@@ -503,6 +503,14 @@ static void run_round(struct archiving *self, const struct sim_mark_birth *birth
     }
 }
 
+/* A late batch may end the session, and a new one first only reads the earlier marks back. */
+static void catch_up(struct archiving *self)
+{
+    for (int i = 0; i < 3; i++) {
+        run_round(self, NULL);
+    }
+}
+
 static bool awaits_mark(const struct archiving *self)
 {
     bool awaits = false;
@@ -587,14 +595,10 @@ void sim_archiver_run(struct sim_audit *audit)
     self->is_ending = true;
     run_round(self, NULL);
     self->stale_count = 0;
-    /* A late batch may end the session, whose first round then only reads the earlier marks back.
-     */
-    for (int i = 0; i < 3; i++) {
-        run_round(self, NULL);
-    }
+    catch_up(self);
     for (int i = 0; i < LAST_ROUNDS_MAX && run->is_complete && awaits_mark(self); i++) {
         sim_archive_request_mark(run);
-        run_round(self, NULL);
+        catch_up(self);
     }
     end_session(self);
     mem_free(self);
