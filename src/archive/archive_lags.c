@@ -238,15 +238,22 @@ static bool read_steps(struct archive_lags *lags, struct archive *archive,
     return is_read && (outcome != ARCHIVE_LOG_FAILED || archive_is_damaged(archive));
 }
 
+/* Reads the log of the shard's last known group, which this point and all later ones lack. */
+static bool read_rest(struct archive_lags *lags, struct archive *archive,
+                      const struct archive_point *point, uint32_t shard)
+{
+    const struct archive_part *last = &lags->shards[shard].last;
+    const struct archive_part rest = {.group = last->group, .cut = UINT64_MAX};
+    return !last->mark.time.is_known || read_steps(lags, archive, point, &rest, point->number);
+}
+
 bool archive_lags_read_omitted(struct archive_lags *lags, struct archive *archive,
                                const struct archive_point *newest)
 {
     bool is_read = true;
     for (uint32_t shard = 0; is_read && shard < LIMIT_SHARDS; shard++) {
-        const struct archive_part *last = &lags->shards[shard].last;
-        const struct archive_part rest = {.group = last->group, .cut = UINT64_MAX};
-        is_read = !last->mark.time.is_known || archive_point_part(newest, shard) != NULL ||
-                  read_steps(lags, archive, newest, &rest, newest->number);
+        is_read =
+            archive_point_part(newest, shard) != NULL || read_rest(lags, archive, newest, shard);
     }
     return is_read;
 }
@@ -272,7 +279,9 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
     for (uint32_t at = 0; leg.has_recorded_step && is_read && at < later->point.count; at++) {
         const struct archive_part *part = &later->point.parts[at];
         const struct archive_part *last = &lags->shards[part->group.number].last;
-        if (last->mark.time.is_known && shard_id_equals(&last->group.id, &part->group.id)) {
+        if (!shard_id_equals(&last->group.id, &part->group.id)) {
+            is_read = read_rest(lags, archive, &later->point, part->group.number);
+        } else if (last->mark.time.is_known) {
             is_read = read_steps(lags, archive, &point->point, part, leg.number);
         }
     }
