@@ -31,6 +31,7 @@ struct definition_request {
     struct list link;
     bool loads_script;
     bool may_have_run;
+    bool is_signalled; /* the waiting clients know that it has an outcome */
     uint64_t until_ms;
     uint64_t due_ms;
     uint32_t attempts;

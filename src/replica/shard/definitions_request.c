@@ -291,6 +291,16 @@ static void begin_offer(struct replica *replica)
     }
 }
 
+/* A signal in every turn would keep waking the clients that wait for other requests. */
+static void signal_outcome(struct replica *replica, struct definition_request *request,
+                           bool has_one)
+{
+    if (has_one && !request->is_signalled) {
+        replica_signal(replica, SIGNAL_SHARD_REPLY);
+    }
+    request->is_signalled = has_one;
+}
+
 void definitions_request_turn(struct replica *replica)
 {
     struct definitions *definitions = replica->shards->definitions;
@@ -305,8 +315,8 @@ void definitions_request_turn(struct replica *replica)
     for (struct list *link = requests->next; link != requests; link = link->next) {
         struct definition_request *request = LIST_MEMBER(link, struct definition_request, link);
         if (replica->now_ms >= request->until_ms || request->lacking == SHARD_NONE ||
-            (!request->may_have_run && calls_is_shard_stalled(replica, SHARD_FIRST))) {
-            replica_signal(replica, SIGNAL_SHARD_REPLY);
+            (buf_size(&request->reply) == 0 && awaits_stalled_shard(replica, request))) {
+            signal_outcome(replica, request, true);
             continue;
         }
         if (buf_size(&request->reply) == 0 && request->id == 0) {
@@ -317,9 +327,8 @@ void definitions_request_turn(struct replica *replica)
         if (buf_size(&request->reply) > 0 && request->lacking != SHARD_NONE) {
             watch_shards(replica, request);
         }
-        if (request->lacking == SHARD_NONE || awaits_stalled_shard(replica, request)) {
-            replica_signal(replica, SIGNAL_SHARD_REPLY);
-        }
+        signal_outcome(replica, request,
+                       request->lacking == SHARD_NONE || awaits_stalled_shard(replica, request));
         shards_wake_at(replica, min_u64(request->due_ms, request->until_ms));
     }
 }

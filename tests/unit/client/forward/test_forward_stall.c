@@ -59,6 +59,25 @@ UNIT_TEST(forward_stall, a_node_that_cannot_store_new_users_does_not_wait_for_th
     forward_lab_close();
 }
 
+/* The lab fails a node that takes turns without end. */
+UNIT_TEST(forward_stall, a_change_that_shard_0_has_made_waits_calmly_while_its_disk_hangs)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(1);
+    struct lab_node *first = shard_lab_leader(0);
+    struct lab_node *late = shard_lab_leader(2);
+    lab_crash(late);
+    (void)forward_lab_say(client, "ACL SETUSER someone");
+    shard_lab_run(100);
+    first->disk.stalls_until_ms = first->lab->now_ms + HANG_MS;
+    (void)forward_lab_say(shard_lab_client(0), "INCR b");
+    EXPECT_TEXT(lab_client_hear(client, 2 * TIMEOUT_MS),
+                "-UNKNOWN shard 0 has made the change, but shard 2...");
+    lab_start(late);
+    shard_lab_run(HANG_MS);
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_stall, a_former_leader_refuses_only_the_keys_of_its_own_shard)
 {
     forward_lab_open(3);
