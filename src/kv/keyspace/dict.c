@@ -4,20 +4,17 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
 enum {
-    BUCKETS_MIN = 16,
-    /* Shrinks to a quarter below one item in eight buckets: at most half full afterwards. A step
-     * of a scan then visits at most four buckets of the larger table. */
-    SHRINK_BELOW = 8,
+    BUCKETS_MIN = 2,
+    GROW_ABOVE = 10, /* items for each bucket */
+    /* A table with fewer items than buckets shrinks by this factor. */
     SHRINK_FACTOR = 4,
-    /* Two buckets a change: a doubled table is moved long before it is full itself. */
-    BUCKETS_PER_CHANGE = 2,
-    EMPTY_BUCKETS_PER_STEP = 16,
-    MOVE_AHEAD_BUCKETS = 8,
-    PREFETCH_LINE_BYTES = 64,
-    /* The pages of this many emptied buckets go back to the system together. They read as NULL. */
-    DISCARDED_BUCKETS = 64 * 1024,
+    SCAN_STEPS_PER_BUCKET = 8,
+    ITEMS_PER_CHANGE = 3,
+    /* The pages of this many emptied buckets go back to the system together. They read as zeros. */
+    DISCARDED_BUCKETS = 8 * 1024,
 };
 
 void dict_init(struct dict *dict, uint64_t hash_seed, struct garbage *garbage)
@@ -25,17 +22,11 @@ void dict_init(struct dict *dict, uint64_t hash_seed, struct garbage *garbage)
     *dict = (struct dict){.hash_seed = hash_seed, .garbage = garbage};
 }
 
-static uint64_t buckets_count(const struct dict_table *table)
-{
-    return table->buckets == NULL ? 0 : table->mask + 1;
-}
-
 void dict_clear(struct dict *dict)
 {
     for (int i = 0; i < 2; i++) {
-        if (dict->tables[i].buckets != NULL) {
-            garbage_add_table(dict->garbage, dict->tables[i].buckets,
-                              buckets_count(&dict->tables[i]));
+        if (dict->tables[i].count != 0) {
+            garbage_add_table(dict->garbage, &dict->tables[i]);
         }
     }
     dict_init(dict, dict->hash_seed, dict->garbage);
@@ -46,20 +37,10 @@ uint64_t dict_hash(const struct dict *dict, struct slice key)
     return hash_bytes(dict->hash_seed, key);
 }
 
-static uint8_t tag_of(uint64_t hash)
+/* The number of the table in which a key with this hash is or belongs now. */
+static size_t side_of(const struct dict *dict, uint64_t hash)
 {
-    return (uint8_t)(hash >> 56);
-}
-
-/* The bucket where a key with this hash lies or belongs now. */
-static struct item **bucket_of(const struct dict *dict, uint64_t hash)
-{
-    const struct dict_table *old = &dict->tables[0];
-    uint64_t bucket = hash & old->mask;
-    if (dict_is_resizing(dict) && bucket < dict->moved) {
-        return &dict->tables[1].buckets[hash & dict->tables[1].mask];
-    }
-    return &old->buckets[bucket];
+    return (hash & (dict->tables[0].count - 1)) < dict->moved;
 }
 
 struct item **dict_find(struct dict *dict, struct slice key, uint64_t hash)
@@ -67,65 +48,87 @@ struct item **dict_find(struct dict *dict, struct slice key, uint64_t hash)
     if (dict->count == 0) {
         return NULL;
     }
-    uint8_t tag = tag_of(hash);
-    struct item **link = bucket_of(dict, hash);
-    for (; *link != NULL; link = &(*link)->next) {
-        if ((*link)->tag == tag && slice_equals(item_key(*link), key)) {
-            return link;
+    const struct bucket_table *table = &dict->tables[side_of(dict, hash)];
+    struct bucket *bucket = bucket_of_hash(table, hash);
+    do {
+        for (uint64_t matches = bucket_match(bucket, bucket_tag(table, hash), UINT8_MAX);
+             matches != 0;) {
+            struct item **link = bucket_take_match(bucket, &matches);
+            if (slice_equals(item_key(*link), key)) {
+                return link;
+            }
         }
-    }
+    } while ((bucket = bucket_overflow(bucket)) != NULL);
     return NULL;
+}
+
+/* Visits the items of the hash's bucket whose tags agree with the hash under the mask. */
+static inline void visit_tagged(const struct bucket_table *table, uint64_t hash, uint64_t mask,
+                                dict_visitor *visit, void *context)
+{
+    const uint8_t tag = bucket_tag(table, hash);
+    const uint8_t tag_mask = bucket_tag(table, mask);
+    struct bucket *bucket = bucket_of_hash(table, hash);
+    do {
+        for (uint64_t matches = bucket_match(bucket, tag, tag_mask); matches != 0;) {
+            visit(*bucket_take_match(bucket, &matches), context);
+        }
+    } while ((bucket = bucket_overflow(bucket)) != NULL);
+}
+
+struct hash_search {
+    const struct dict *dict;
+    uint64_t hash;
+    struct item *found;
+};
+
+static void compare_hash(struct item *item, void *context)
+{
+    struct hash_search *search = context;
+    search->found = dict_hash(search->dict, item_key(item)) == search->hash ? item : search->found;
 }
 
 struct item *dict_find_hash(const struct dict *dict, uint64_t hash)
 {
-    struct item *item = dict->count == 0 ? NULL : *bucket_of(dict, hash);
-    while (item != NULL && (item->tag != tag_of(hash) || dict_hash(dict, item_key(item)) != hash)) {
-        item = item->next;
+    struct hash_search search = {dict, hash, NULL};
+    if (dict->count > 0) {
+        visit_tagged(&dict->tables[side_of(dict, hash)], hash, UINT64_MAX, compare_hash, &search);
     }
-    return item;
+    return search.found;
 }
 
 void dict_prefetch_bucket(const struct dict *dict, uint64_t hash)
 {
     if (dict->count > 0) {
-        mem_prefetch(bucket_of(dict, hash));
+        mem_prefetch(bucket_of_hash(&dict->tables[side_of(dict, hash)], hash));
     }
 }
 
-/* A small item lies on two lines of the cache: the header and the key, and the value. */
-static void prefetch_item(const struct item *item)
+static const struct item *prefetch_match(const struct dict *dict, uint64_t hash, bool is_overflow)
 {
-    if (item != NULL) {
-        mem_prefetch(item);
-        mem_prefetch((const uint8_t *)item + PREFETCH_LINE_BYTES);
+    const struct bucket_table *table = &dict->tables[side_of(dict, hash)];
+    struct bucket *bucket = dict->count == 0 ? NULL : bucket_of_hash(table, hash);
+    if (bucket == NULL || (is_overflow && (bucket = bucket_overflow(bucket)) == NULL)) {
+        return NULL;
     }
-}
-
-void dict_prefetch_first(const struct dict *dict, uint64_t hash)
-{
-    if (dict->count > 0) {
-        prefetch_item(*bucket_of(dict, hash));
+    uint64_t matches = bucket_match(bucket, bucket_tag(table, hash), UINT8_MAX);
+    if (matches == 0) {
+        mem_prefetch(bucket_overflow(bucket));
+        return NULL;
     }
+    const struct item *item = *bucket_take_match(bucket, &matches);
+    item_prefetch(item);
+    return item;
 }
 
-void dict_prefetch_second(const struct dict *dict, uint64_t hash)
+const struct item *dict_prefetch_first(const struct dict *dict, uint64_t hash)
 {
-    const struct item *first = dict->count == 0 ? NULL : *bucket_of(dict, hash);
-    if (first != NULL && first->tag != tag_of(hash)) {
-        prefetch_item(first->next);
-    }
+    return prefetch_match(dict, hash, false);
 }
 
-const struct item *dict_peek(const struct dict *dict, uint64_t hash)
+const struct item *dict_prefetch_second(const struct dict *dict, uint64_t hash)
 {
-    const struct item *first = dict->count == 0 ? NULL : *bucket_of(dict, hash);
-    return first != NULL && first->tag == tag_of(hash) ? first : NULL;
-}
-
-static struct dict_table table_create(uint64_t count)
-{
-    return (struct dict_table){mem_alloc_zeroed(count, sizeof(struct item *)), count - 1};
+    return prefetch_match(dict, hash, true);
 }
 
 static void resize_if_needed(struct dict *dict)
@@ -133,67 +136,47 @@ static void resize_if_needed(struct dict *dict)
     if (dict_is_resizing(dict)) {
         return;
     }
-    uint64_t buckets = buckets_count(&dict->tables[0]);
-    if (dict->count > buckets) {
-        dict->tables[1] = table_create(buckets * 2);
-    } else if (buckets >= BUCKETS_MIN * SHRINK_FACTOR && dict->count < buckets / SHRINK_BELOW) {
-        dict->tables[1] = table_create(buckets / SHRINK_FACTOR);
-    }
-    dict->moved = 0;
-}
-
-/* Each item that is moved is a miss of the cache, and so is the one behind it in its chain. */
-static void prefetch_to_move(const struct dict *dict)
-{
-    const struct dict_table *old = &dict->tables[0];
-    prefetch_item(old->buckets[(dict->moved + 2 * MOVE_AHEAD_BUCKETS) & old->mask]);
-    const struct item *first = old->buckets[(dict->moved + MOVE_AHEAD_BUCKETS) & old->mask];
-    if (first != NULL) {
-        prefetch_item(first->next);
+    const uint64_t buckets = dict->tables[0].count;
+    if (dict->count > buckets * GROW_ABOVE) {
+        dict->tables[1] = bucket_table_create(buckets * 2);
+    } else if (buckets >= BUCKETS_MIN * SHRINK_FACTOR && dict->count < buckets) {
+        dict->tables[1] = bucket_table_create(buckets / SHRINK_FACTOR);
     }
 }
 
-static void move_bucket(struct dict *dict)
+static void add_to_new_table(struct item *item, void *context)
 {
-    prefetch_to_move(dict);
-    struct dict_table *new_table = &dict->tables[1];
-    struct item *item = dict->tables[0].buckets[dict->moved];
-    dict->tables[0].buckets[dict->moved] = NULL;
-    while (item != NULL) {
-        struct item *next = item->next;
-        uint64_t hash = hash_bytes(dict->hash_seed, item_key(item));
-        struct item **bucket = &new_table->buckets[hash & new_table->mask];
-        item->next = *bucket;
-        *bucket = item;
-        item = next;
-    }
-    dict->moved++;
+    struct dict *dict = context;
+    bucket_add(&dict->tables[1], dict_hash(dict, item_key(item)), item);
+}
+
+/* Returns how many items it has moved. */
+static uint32_t move_bucket(struct dict *dict)
+{
+    struct bucket_table *old = &dict->tables[0];
+    const uint32_t count = dict_visit_bucket(dict, dict->moved, add_to_new_table, dict);
+    bucket_clear(old, bucket_of_hash(old, dict->moved++));
     /* Otherwise a table that doubles would take three times its memory until the end. */
     if (dict->moved % DISCARDED_BUCKETS == 0) {
-        mem_discard(dict->tables[0].buckets + dict->moved - DISCARDED_BUCKETS,
-                    DISCARDED_BUCKETS * sizeof(struct item *));
+        mem_discard(bucket_of_hash(old, dict->moved - DISCARDED_BUCKETS),
+                    (size_t)DISCARDED_BUCKETS * BUCKET_BYTES);
     }
+    return count;
 }
 
-void dict_step(struct dict *dict, uint32_t buckets_max)
+void dict_step(struct dict *dict, uint32_t items_max)
 {
+    struct bucket_table *old = &dict->tables[0];
     if (!dict_is_resizing(dict)) {
         return;
     }
-    uint64_t buckets = buckets_count(&dict->tables[0]);
-    uint32_t empty_max = buckets_max * EMPTY_BUCKETS_PER_STEP;
-    while (dict->moved < buckets && buckets_max > 0 && empty_max > 0) {
-        if (dict->tables[0].buckets[dict->moved] == NULL) {
-            empty_max--;
-        } else {
-            buckets_max--;
-        }
-        move_bucket(dict);
+    for (uint64_t items = 0; dict->moved < old->count && items < items_max;) {
+        items += max_u32(move_bucket(dict), 1);
     }
-    if (dict->moved == buckets) {
-        garbage_add_block(dict->garbage, dict->tables[0].buckets, buckets * sizeof(struct item *));
-        dict->tables[0] = dict->tables[1];
-        dict->tables[1] = (struct dict_table){NULL, 0};
+    if (dict->moved == old->count) {
+        garbage_add_block(dict->garbage, old->memory, bucket_table_bytes(old));
+        *old = dict->tables[1];
+        dict->tables[1] = (struct bucket_table){.count = 0};
         dict->moved = 0;
         /* A table that is much too large shrinks in several rounds. */
         resize_if_needed(dict);
@@ -203,73 +186,52 @@ void dict_step(struct dict *dict, uint32_t buckets_max)
 void dict_insert(struct dict *dict, struct item *item, uint64_t hash)
 {
     DEBUG_ASSERT(dict_find(dict, item_key(item), hash) == NULL);
-    if (dict->tables[0].buckets == NULL) {
-        dict->tables[0] = table_create(BUCKETS_MIN);
+    if (dict->tables[0].count == 0) {
+        dict->tables[0] = bucket_table_create(BUCKETS_MIN);
     }
-    dict_step(dict, BUCKETS_PER_CHANGE);
-    struct item **bucket = bucket_of(dict, hash);
-    item->tag = tag_of(hash);
-    item->next = *bucket;
-    *bucket = item;
+    dict_step(dict, ITEMS_PER_CHANGE);
+    bucket_add(&dict->tables[side_of(dict, hash)], hash, item);
     dict->count++;
     resize_if_needed(dict);
+}
+
+static void insert_again(struct item *item, void *context)
+{
+    dict_insert(context, item, dict_hash(context, item_key(item)));
 }
 
 void dict_set_hash_seed(struct dict *dict, uint64_t hash_seed)
 {
     struct dict old = *dict;
     dict_init(dict, hash_seed, old.garbage);
-    for (int i = 0; i < 2; i++) {
-        for (uint64_t bucket = 0; bucket < buckets_count(&old.tables[i]); bucket++) {
-            for (struct item *item = old.tables[i].buckets[bucket], *next; item != NULL;
-                 item = next) {
-                next = item->next;
-                dict_insert(dict, item, dict_hash(dict, item_key(item)));
-            }
+    dict_for_each(&old, insert_again, dict);
+    for (struct bucket_table *table = old.tables; table < old.tables + 2; table++) {
+        for (uint64_t i = 0; i < table->count; i++) {
+            bucket_clear(table, bucket_of_hash(table, i));
         }
-        mem_free(old.tables[i].buckets);
+        mem_free(table->memory);
     }
 }
 
-struct item *dict_remove(struct dict *dict, struct item **link)
+struct item *dict_remove(struct dict *dict, struct item **link, uint64_t hash)
 {
-    struct item *item = *link;
-    ASSERT(item != NULL);
-    *link = item->next;
-    item->next = NULL;
+    struct item *item = bucket_remove(&dict->tables[side_of(dict, hash)], hash, link);
     dict->count--;
     resize_if_needed(dict);
-    dict_step(dict, BUCKETS_PER_CHANGE);
+    dict_step(dict, ITEMS_PER_CHANGE);
     return item;
-}
-
-struct item *dict_replace(struct item **link, struct item *item)
-{
-    struct item *old = *link;
-    item->next = old->next;
-    item->tag = old->tag;
-    *link = item;
-    return old;
 }
 
 uint64_t dict_memory(const struct dict *dict)
 {
-    return dict_buckets_count(dict) * sizeof(struct item *);
+    return dict_lasting_memory(dict) +
+           (dict_is_resizing(dict) ? bucket_table_bytes(&dict->tables[0]) : 0);
 }
 
 uint64_t dict_lasting_memory(const struct dict *dict)
 {
-    return buckets_count(&dict->tables[dict_is_resizing(dict) ? 1 : 0]) * sizeof(struct item *);
-}
-
-static uint32_t visit_bucket(struct item *item, dict_visitor *visit, void *context)
-{
-    uint32_t count = 0;
-    for (; item != NULL; item = item->next) {
-        visit(item, context);
-        count++;
-    }
-    return count;
+    return bucket_table_bytes(&dict->tables[dict_is_resizing(dict)]) +
+           dict->tables[0].overflow_bytes + dict->tables[1].overflow_bytes;
 }
 
 /* Adds one to the cursor's bits under mask, carrying from the most significant to the least. */
@@ -278,24 +240,24 @@ static uint64_t next_cursor(uint64_t cursor, uint64_t mask)
     return dict_scan_place(dict_scan_place(cursor | ~mask) + 1);
 }
 
-/* The mask of the smaller table. */
-static uint64_t smaller_mask(const struct dict *dict)
+/* The hash bits that select one step of a scan, by the smaller table. */
+static uint64_t scan_mask(const struct dict *dict)
 {
-    bool shrinks = dict_is_resizing(dict) && dict->tables[1].mask < dict->tables[0].mask;
-    return dict->tables[shrinks ? 1 : 0].mask;
+    const bool shrinks = dict_is_resizing(dict) && dict->tables[1].count < dict->tables[0].count;
+    return dict->tables[shrinks].count * SCAN_STEPS_PER_BUCKET - 1;
 }
 
-/* Visits the items whose hash is this one under mask, which no table's is smaller than: a larger
- * table has them in every bucket that such a one splits into. */
+/* Visits the items whose hash is this one under the mask, which must not reach beyond the tags. */
 static void visit_matching(const struct dict *dict, uint64_t hash, uint64_t mask,
                            dict_visitor *visit, void *context)
 {
-    for (int i = 0; i < 2; i++) {
-        const struct dict_table *table = &dict->tables[i];
-        for (uint64_t j = hash & mask; j < buckets_count(table); j += mask + 1) {
+    for (size_t i = 0; i <= dict_is_resizing(dict); i++) {
+        const struct bucket_table *table = &dict->tables[i];
+        DEBUG_ASSERT(mask >> 8 < table->count);
+        for (uint64_t j = hash & mask; j <= max_u64(mask, table->count - 1); j += mask + 1) {
             /* Much of a new table has not been touched yet, and each page would cost a fault. */
-            if (i == 0 || (j & dict->tables[0].mask) < dict->moved) {
-                (void)visit_bucket(table->buckets[j], visit, context);
+            if (i == 0 || side_of(dict, j & (table->count - 1)) == 1) {
+                visit_tagged(table, j, mask, visit, context);
             }
         }
     }
@@ -306,9 +268,15 @@ uint64_t dict_scan(const struct dict *dict, uint64_t cursor, dict_visitor *visit
     if (dict->count == 0) {
         return 0;
     }
-    uint64_t mask = smaller_mask(dict);
+    uint64_t mask = scan_mask(dict);
     visit_matching(dict, cursor, mask, visit, context);
     return next_cursor(cursor, mask);
+}
+
+static void prefetch_item(struct item *item, void *context)
+{
+    (void)context;
+    item_prefetch(item);
 }
 
 uint64_t dict_scan_prefetch(const struct dict *dict, uint64_t cursor)
@@ -317,9 +285,15 @@ uint64_t dict_scan_prefetch(const struct dict *dict, uint64_t cursor)
     if (dict->count == 0 || dict_is_resizing(dict)) {
         return 0;
     }
-    const struct dict_table *table = &dict->tables[0];
-    prefetch_item(table->buckets[cursor & table->mask]);
-    return next_cursor(cursor, table->mask);
+    const struct bucket_table *table = &dict->tables[0];
+    const uint64_t mask = scan_mask(dict);
+    if (bucket_tag(table, cursor & mask) == 0) {
+        const uint64_t next = next_cursor(cursor, table->count - 1);
+        mem_prefetch(bucket_overflow(bucket_of_hash(table, next)));
+        mem_prefetch(bucket_of_hash(table, next_cursor(next, table->count - 1)));
+    }
+    visit_tagged(table, cursor, mask, prefetch_item, NULL);
+    return next_cursor(cursor, mask);
 }
 
 bool dict_scan_is_past(uint64_t cursor, uint64_t hash)
@@ -331,28 +305,21 @@ bool dict_scan_is_past(uint64_t cursor, uint64_t hash)
 
 void dict_for_each(const struct dict *dict, dict_visitor *visit, void *context)
 {
-    for (int i = 0; i < 2; i++) {
-        const struct dict_table *table = &dict->tables[i];
-        for (uint64_t bucket = 0; bucket < buckets_count(table); bucket++) {
-            const struct item *soon = table->buckets[(bucket + MOVE_AHEAD_BUCKETS) & table->mask];
-            prefetch_item(table->buckets[(bucket + 2 * MOVE_AHEAD_BUCKETS) & table->mask]);
-            prefetch_item(soon == NULL ? NULL : soon->next);
-            (void)visit_bucket(table->buckets[bucket], visit, context);
-        }
+    for (uint64_t i = 0; i < dict_buckets_count(dict); i++) {
+        (void)dict_visit_bucket(dict, i, visit, context);
     }
 }
 
 uint64_t dict_cells_count(const struct dict *dict)
 {
-    /* Half the items at most: no table has fewer buckets, however slowly a resize goes on. */
     return dict->count < 2 ? 1 : UINT64_C(1) << (62 - __builtin_clzll(dict->count));
 }
 
 void dict_visit_cell(const struct dict *dict, uint64_t hash, dict_visitor *visit, void *context)
 {
-    uint64_t mask = dict_cells_count(dict) - 1;
-    DEBUG_ASSERT(mask <= smaller_mask(dict));
-    visit_matching(dict, hash, mask, visit, context);
+    if (dict->count > 0) {
+        visit_matching(dict, hash, dict_cells_count(dict) - 1, visit, context);
+    }
 }
 
 uint64_t dict_scan_cell(const struct dict *dict, uint64_t cursor, dict_visitor *visit,
@@ -365,30 +332,27 @@ uint64_t dict_scan_cell(const struct dict *dict, uint64_t cursor, dict_visitor *
     return next_cursor(cursor, dict_cells_count(dict) - 1);
 }
 
-static struct item **bucket_at(const struct dict *dict, uint64_t position)
-{
-    uint64_t old_count = buckets_count(&dict->tables[0]);
-    return position < old_count ? &dict->tables[0].buckets[position]
-                                : &dict->tables[1].buckets[position - old_count];
-}
-
 uint64_t dict_buckets_count(const struct dict *dict)
 {
-    return buckets_count(&dict->tables[0]) + buckets_count(&dict->tables[1]);
+    return dict->tables[0].count + dict->tables[1].count;
+}
+
+struct bucket *dict_walk_bucket(const struct dict *dict, uint64_t position)
+{
+    const uint64_t old_count = dict->tables[0].count;
+    return position < old_count ? bucket_walk(&dict->tables[0], position)
+                                : bucket_walk(&dict->tables[1], position - old_count);
 }
 
 uint32_t dict_visit_bucket(const struct dict *dict, uint64_t position, dict_visitor *visit,
                            void *context)
 {
-    return visit_bucket(*bucket_at(dict, position), visit, context);
-}
-
-struct item **dict_walk_bucket(struct dict *dict, uint64_t position)
-{
-    if (position + 2 * MOVE_AHEAD_BUCKETS < dict_buckets_count(dict)) {
-        prefetch_item(*bucket_at(dict, position + 2 * MOVE_AHEAD_BUCKETS));
-        const struct item *first = *bucket_at(dict, position + MOVE_AHEAD_BUCKETS);
-        prefetch_item(first == NULL ? NULL : first->next);
+    uint32_t count = 0;
+    for (const struct bucket *bucket = dict_walk_bucket(dict, position); bucket != NULL;
+         bucket = bucket_overflow(bucket)) {
+        for (uint32_t i = 0; i < bucket->count; i++, count++) {
+            visit(bucket->slots[i].item, context);
+        }
     }
-    return bucket_at(dict, position);
+    return count;
 }

@@ -1,8 +1,8 @@
 /* dict.h -- the hash table of one database: key -> item, growing and shrinking in small steps.
  *
- * Private to kv. Buckets are chains of items. While a resize is under way there are two tables;
- * a key then lies in the new one exactly if its bucket of the old one was moved already, so a
- * lookup reads one chain. Insertions and removals move a few buckets each, dict_step more.
+ * Private to kv. During a resize there are two tables of buckets (bucket.h). A key is in the new
+ * one exactly if its bucket of the old one was moved already, so a lookup reads one bucket.
+ * Insertions and removals move a few items each, and dict_step moves more.
  *
  * A link is the pointer that points at an item: it stays valid until the next insertion, removal
  * or step.
@@ -14,17 +14,12 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "kv/keyspace/bucket.h"
 #include "kv/keyspace/garbage.h"
-#include "kv/keyspace/item.h"
-
-struct dict_table {
-    struct item **buckets; /* NULL while there is none */
-    uint64_t mask;         /* buckets - 1 */
-};
 
 struct dict {
-    struct dict_table tables[2]; /* old or only one, new one */
-    uint64_t moved;              /* buckets of the old table that are moved, while resizing */
+    struct bucket_table tables[2]; /* old or only one, new one */
+    uint64_t moved;                /* buckets of the old table that are moved, while resizing */
     uint64_t count;
     uint64_t hash_seed;
     struct garbage *garbage; /* borrowed: takes over outgrown tables */
@@ -46,41 +41,35 @@ struct item **dict_find(struct dict *dict, struct slice key, uint64_t hash);
 /* Returns an item whose key has this hash, or NULL. */
 struct item *dict_find_hash(const struct dict *dict, uint64_t hash);
 
-/* Fetches into the cache what dict_find reads one after the other: the hash's bucket; the first
- * item in it; the second one, if the first is another key's. Each looks at what the one before
- * fetched. */
+/* These prefetch what dict_find reads, one after the other: the bucket, its overflow, and the item.
+ * The last two return the item that probably has the hash once they have reached it, or NULL. */
 void dict_prefetch_bucket(const struct dict *dict, uint64_t hash);
-void dict_prefetch_first(const struct dict *dict, uint64_t hash);
-void dict_prefetch_second(const struct dict *dict, uint64_t hash);
+const struct item *dict_prefetch_first(const struct dict *dict, uint64_t hash);
+const struct item *dict_prefetch_second(const struct dict *dict, uint64_t hash);
 
-/* The first item in the hash's bucket if it may be the one of its key, else NULL: for guesses. */
-const struct item *dict_peek(const struct dict *dict, uint64_t hash);
-
-/* Takes over an item whose key is not there yet; sets its tag. */
+/* Takes over an item whose key is not there yet. */
 void dict_insert(struct dict *dict, struct item *item, uint64_t hash);
 
 /* Takes the item at link out and returns it. */
-struct item *dict_remove(struct dict *dict, struct item **link);
-
-/* Puts an item with the same key in the place of the one at link, and returns the old one. */
-struct item *dict_replace(struct item **link, struct item *item);
+struct item *dict_remove(struct dict *dict, struct item **link, uint64_t hash);
 
 static inline bool dict_is_resizing(const struct dict *dict)
 {
-    return dict->tables[1].buckets != NULL;
+    return dict->tables[1].count != 0;
 }
 
-/* Moves up to buckets_max buckets of a resize under way. */
-void dict_step(struct dict *dict, uint32_t buckets_max);
+/* Continues a resize until items_max items are moved. An empty bucket counts as an item. */
+void dict_step(struct dict *dict, uint32_t items_max);
 
-/* Bytes of the bucket arrays; and of the one that stays when a resize under way is done. */
+/* The bytes of all buckets, and the same without the old table of a resize. */
 uint64_t dict_memory(const struct dict *dict);
 uint64_t dict_lasting_memory(const struct dict *dict);
 
 typedef void dict_visitor(struct item *item, void *context);
 
 /*
- * Visits one bucket and returns the cursor of the next; start with 0, 0 means done.
+ * Visits an eighth of a bucket, which has about one item, and returns the next cursor. A scan
+ * begins and ends with the cursor 0.
  *
  * Every item present from the first call to the last is visited at least once, even if the table
  * is resized between the calls or they go to another node with the same hash seed: the cursor
@@ -119,14 +108,15 @@ void dict_visit_cell(const struct dict *dict, uint64_t hash, dict_visitor *visit
 uint64_t dict_scan_cell(const struct dict *dict, uint64_t cursor, dict_visitor *visit,
                         void *context);
 
-/* The buckets of both tables, and a visit to one of them, which returns how many items it has. An
- * item is in one only, until the dict changes. */
+/* The buckets of both tables. An item is in only one of them, until the dict changes. */
 uint64_t dict_buckets_count(const struct dict *dict);
+
+/* Returns such a bucket, and prefetches the items of the following ones. */
+struct bucket *dict_walk_bucket(const struct dict *dict, uint64_t position);
+
+/* Visits the items of such a bucket, and returns their number. */
 uint32_t dict_visit_bucket(const struct dict *dict, uint64_t position, dict_visitor *visit,
                            void *context);
-
-/* Returns the link to the first item of such a bucket, and prefetches the buckets behind it. */
-struct item **dict_walk_bucket(struct dict *dict, uint64_t position);
 
 /* Visits everything; the visitor must not change the dict. */
 void dict_for_each(const struct dict *dict, dict_visitor *visit, void *context);

@@ -10,8 +10,7 @@
 enum {
     /* An item costs about a microsecond, most of it waiting for memory. */
     STEP_ITEMS_MAX = 512,
-    STEP_BUCKETS_MAX = 8192,
-    PREFETCH_BUCKETS = 16,
+    STEP_BUCKETS_MAX = 1024,
     /* Unmapping 4 MiB of touched pages takes some 0.3 ms. */
     STEP_BYTES_MAX = 4 * 1024 * 1024,
     /* Containers with fewer elements are freed at once. */
@@ -26,8 +25,7 @@ struct garbage_block {
 
 struct garbage_table {
     struct garbage_table *next;
-    struct item **buckets;
-    uint64_t buckets_count;
+    struct bucket_table buckets;
     uint64_t position; /* buckets before it are empty */
 };
 
@@ -65,25 +63,17 @@ static bool drain_table(struct garbage *garbage, uint64_t *memory_bytes)
 {
     struct garbage_table *table = garbage->tables;
     uint32_t items = 0;
-    uint32_t buckets = 0;
-    while (table->position < table->buckets_count) {
-        struct item *item = table->buckets[table->position];
-        if (item == NULL) {
-            table->position++;
-            if (++buckets == STEP_BUCKETS_MAX) {
-                return false;
-            }
-            continue;
-        }
-        if (table->position + PREFETCH_BUCKETS < table->buckets_count) {
-            __builtin_prefetch(table->buckets[table->position + PREFETCH_BUCKETS]);
-        }
-        table->buckets[table->position] = item->next;
-        *memory_bytes -= item_memory(item);
-        garbage_add_item(garbage, item);
-        if (++items == STEP_ITEMS_MAX) {
+    for (uint32_t buckets = 0; table->position < table->buckets.count; buckets++) {
+        if (items >= STEP_ITEMS_MAX || buckets == STEP_BUCKETS_MAX) {
             return false;
         }
+        struct bucket *bucket = bucket_walk(&table->buckets, table->position++);
+        struct item **link;
+        for (uint32_t i = 0; (link = bucket_link(bucket, i)) != NULL; i++, items++) {
+            *memory_bytes -= item_memory(*link);
+            garbage_add_item(garbage, *link);
+        }
+        bucket_clear(&table->buckets, bucket);
     }
     return true;
 }
@@ -92,7 +82,7 @@ static void pop_table(struct garbage *garbage)
 {
     struct garbage_table *table = garbage->tables;
     garbage->tables = table->next;
-    garbage_add_block(garbage, table->buckets, table->buckets_count * sizeof(struct item *));
+    garbage_add_block(garbage, table->buckets.memory, bucket_table_bytes(&table->buckets));
     mem_free(table);
 }
 
@@ -178,10 +168,10 @@ static void shrink_container(struct garbage *garbage)
     garbage->container_bytes -= before - container_memory(container);
 }
 
-void garbage_add_table(struct garbage *garbage, struct item **buckets, uint64_t buckets_count)
+void garbage_add_table(struct garbage *garbage, const struct bucket_table *buckets)
 {
     struct garbage_table *table = mem_alloc(sizeof(*table));
-    *table = (struct garbage_table){garbage->tables, buckets, buckets_count, 0};
+    *table = (struct garbage_table){garbage->tables, *buckets, 0};
     garbage->tables = table;
 }
 

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "kv/keyspace/item.h"
+#include "kv/keyspace/bucket.h"
 
 /* Blocks from this size on wait their turn; smaller ones are freed at once. */
 #define GARBAGE_BLOCK_BYTES_MIN (64u * 1024)
@@ -46,8 +46,8 @@ void garbage_add_container(struct garbage *garbage, struct container *container)
 /* Takes over what an item points at, its box or container, and frees the item's shell. */
 void garbage_add_item(struct garbage *garbage, struct item *item);
 
-/* Takes over a bucket array with all items in its chains. */
-void garbage_add_table(struct garbage *garbage, struct item **buckets, uint64_t buckets_count);
+/* Takes over a table with all its items. */
+void garbage_add_table(struct garbage *garbage, const struct bucket_table *buckets);
 
 /* Takes over everything that waits in another garbage, which is empty afterwards. */
 void garbage_take(struct garbage *garbage, struct garbage *other);

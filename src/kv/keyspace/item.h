@@ -1,22 +1,22 @@
 /* item.h -- one key with its value in one allocation: the memory of the keyspace.
  *
- * Private to kv. A header of 24 bytes, then, each only if needed:
+ * Private to kv. A header of 16 bytes, then, each only if needed:
  *
  *     SIZE  FIELD
- *     16    struct item_volatile: expiry time and place in the expiry heap
+ *     12    struct item_volatile: expiry time and place in the expiry heap
  *      8    word: the pointer to a box or a container
  *      k    key
  *      v    value: a string of at most ITEM_INLINE_BYTES_MAX, or an integer in 2, 4 or 8 bytes
  *
  * Values with elements live in a container (container.h), and larger strings in a box. The size is
  * rounded up to what its cell (base/cell.h) takes anyway, so that a value can grow a little in
- * place. 16 bytes of key and 32 of value take 72 bytes.
+ * place. 16 bytes of key and 32 of value take 64 bytes.
  *
  * A boxed item whose value was dropped is a stub (keyspace_cold.h). Its word has the lowest bit
  * set, and holds the facts of the value. It has neither a box nor a container.
  *
  * Items never move by themselves: whoever needs another layout makes another item and puts it in
- * the place of the old one (table chain and heap).
+ * the place of the old one (table and heap).
  */
 #ifndef QUORUM_KV_KEYSPACE_ITEM_H
 #define QUORUM_KV_KEYSPACE_ITEM_H
@@ -25,6 +25,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/slice.h"
 #include "kv/keyspace/item_facts.h"
 #include "kv/value.h"
@@ -33,9 +34,7 @@
 #define ITEM_INDEX_MASK 0xffffffffffffu
 
 struct item {
-    struct item *next;            /* in the table's chain */
     uint64_t modified_index : 48; /* Raft index of the last change */
-    uint64_t tag : 8;             /* top bits of the key's hash: saves comparing most other keys */
     uint64_t type : 4;
     uint64_t is_stored : 1; /* a snapshot may hold a row under this key: note it when it goes */
     uint64_t encoding : 3;  /* of a string; of a hash, whether it is timed */
@@ -56,10 +55,9 @@ enum item_flag {
 
 struct container;
 
-struct item_volatile {
+struct __attribute__((packed, aligned(4))) item_volatile {
     int64_t expiry_ms;
     uint32_t heap_position;
-    uint32_t reserved;
 };
 
 /* A cell with a string that is too large to be inline. Its capacity follows from the header. */
@@ -199,6 +197,26 @@ static inline struct slice item_key(const struct item *item)
 {
     size_t offset = item_word_offset(item) + (item->is_boxed ? sizeof(uint64_t) : 0);
     return slice_of(item->body + offset, item->key_size);
+}
+
+/* A small item often lies on two cache lines. */
+static inline void item_prefetch(const struct item *item)
+{
+    mem_prefetch(item);
+    mem_prefetch((const uint8_t *)item + 56);
+}
+
+/* Prefetches the beginning of the box or container, if there is one. It reads the item. */
+static inline void item_prefetch_value(const struct item *item)
+{
+    if (item->is_boxed && !item_is_stub(item)) {
+        const uint8_t *value;
+        memcpy(&value, item->body + item_word_offset(item), sizeof(value));
+        for (size_t at = 0; at <= (item->type == VALUE_TYPE_STRING ? ITEM_INLINE_BYTES_MAX : 0);
+             at += 64) {
+            mem_prefetch(value + at);
+        }
+    }
 }
 
 #endif

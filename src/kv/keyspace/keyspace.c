@@ -14,7 +14,7 @@
 
 enum {
     /* Some 0.2 ms of moving buckets a call. */
-    HOUSEKEEPING_BUCKETS_MAX = 1024,
+    HOUSEKEEPING_MOVES_MAX = 2048,
     /* Removed keys of a snapshot that was given up: some 0.3 ms. */
     HOUSEKEEPING_MERGES_MAX = 512,
 };
@@ -240,7 +240,7 @@ struct item *keyspace_take(struct keyspace *keyspace, const struct spot *spot)
         keyspace_note_removed(keyspace, spot, item);
     }
     keyspace_tally(keyspace, spot->database, item, -1);
-    dict_remove(&spot->database->dict, spot->link);
+    dict_remove(&spot->database->dict, spot->link, spot->hash);
     keyspace_uncount_item(keyspace, spot->database, item);
     keyspace_resize_data(keyspace, spot->database, item_data_bytes(item), 0);
     return item;
@@ -382,7 +382,7 @@ bool keyspace_do_housekeeping(struct keyspace *keyspace)
         struct dict *dict = &keyspace->databases[i].dict;
         if (dict_is_resizing(dict)) {
             if (!has_stepped) {
-                dict_step(dict, HOUSEKEEPING_BUCKETS_MAX);
+                dict_step(dict, HOUSEKEEPING_MOVES_MAX);
                 has_stepped = true;
             }
             is_more = is_more || dict_is_resizing(dict);

@@ -1,6 +1,6 @@
 /* keyspace_compact.c -- see keyspace_compact.h.
  *
- * Only its chain and the expiry heap point to an item. Buckets are visited in the order of their
+ * Only its bucket and the expiry heap point to an item. Buckets are visited in the order of their
  * addresses, which is faster than the order of a scan; the walk starts a table again if its size
  * has changed.
  */
@@ -10,9 +10,6 @@
 #include "kv/types/container_types.h"
 
 enum stage { STAGE_KEYS, STAGE_REMOVED, STAGE_LEAVING, STAGE_EXPIRIES, STAGE_TIMED, STAGES };
-
-/* Visiting this many buckets costs as much as one cell. */
-enum { BUCKETS_PER_CELL = 8 };
 
 static void move_item(struct database *database, struct item **link)
 {
@@ -44,14 +41,12 @@ void keyspace_compact_value(struct item *item)
     }
 }
 
-/* Returns whether the chain is finished. */
-static bool compact_chain(struct compact_walk *walk, struct database *database, struct item **link,
-                          uint32_t *budget)
+/* Returns whether the bucket is finished. */
+static bool compact_bucket(struct compact_walk *walk, struct database *database,
+                           struct bucket *bucket, uint32_t *budget)
 {
-    for (uint32_t i = 0; i < walk->depth && *link != NULL; i++) {
-        link = &(*link)->next;
-    }
-    for (; *link != NULL; link = &(*link)->next, walk->depth++) {
+    bucket_compact(bucket);
+    for (struct item **link; (link = bucket_link(bucket, walk->depth)) != NULL; walk->depth++) {
         if (*budget == 0) {
             return false;
         }
@@ -85,12 +80,11 @@ static bool compact_table(struct compact_walk *walk, struct database *database, 
     }
     while (walk->position < walk->buckets_count) {
         if (*budget == 0 ||
-            !compact_chain(walk, database, dict_walk_bucket(dict, walk->position), budget)) {
+            !compact_bucket(walk, database, dict_walk_bucket(dict, walk->position), budget)) {
             return false;
         }
-        if (++walk->position % BUCKETS_PER_CELL == 0 && *budget > 0) {
-            --*budget;
-        }
+        walk->position++;
+        *budget -= *budget > 0;
     }
     return true;
 }

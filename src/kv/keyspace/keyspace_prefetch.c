@@ -33,10 +33,10 @@ void keyspace_prefetch_add_command(struct keyspace_prefetch *prefetch,
 
 /* The table in which a command looks for an element, and that element; NULL: none worth it. */
 static const struct dense_table *find_table(const struct keyspace_prefetch_key *key,
-                                            struct slice *element)
+                                            const struct item *item, struct slice *element)
 {
-    const struct item *item = key->second.size == 0 ? NULL : dict_peek(key->dict, key->hash);
-    const struct container *container = item == NULL ? NULL : item_container(item);
+    const struct container *container =
+        item == NULL || key->second.size == 0 ? NULL : item_container(item);
     if (container == NULL || container->is_pack ||
         container_types[container->type].prefetched == PREFETCH_NONE) {
         return NULL;
@@ -47,14 +47,15 @@ static const struct dense_table *find_table(const struct keyspace_prefetch_key *
     return !dense_index_holds_some(&table->index) || element->size > KEY_BYTES_MAX ? NULL : table;
 }
 
-static void fetch_elements(const struct keyspace_prefetch *prefetch)
+static void fetch_elements(const struct keyspace_prefetch *prefetch,
+                           const struct item *const *items)
 {
     const struct dense_table *tables[KEYSPACE_PREFETCH_MAX];
     uint32_t hashes[KEYSPACE_PREFETCH_MAX];
     uint32_t count = 0;
     for (uint32_t i = 0; i < prefetch->count; i++) {
         struct slice element;
-        tables[count] = find_table(&prefetch->keys[i], &element);
+        tables[count] = find_table(&prefetch->keys[i], items[i], &element);
         if (tables[count] != NULL) {
             hashes[count] = dense_table_prefetch_slot(tables[count], element);
             count++;
@@ -70,11 +71,22 @@ static void fetch_elements(const struct keyspace_prefetch *prefetch)
 
 void keyspace_prefetch_items(const struct keyspace_prefetch *prefetch)
 {
+    const struct keyspace_prefetch_key *keys = prefetch->keys;
+    const struct item *items[KEYSPACE_PREFETCH_MAX];
+    bool has_container = false;
     for (uint32_t i = 0; i < prefetch->count; i++) {
-        dict_prefetch_first(prefetch->keys[i].dict, prefetch->keys[i].hash);
+        items[i] = dict_prefetch_first(keys[i].dict, keys[i].hash);
     }
     for (uint32_t i = 0; i < prefetch->count; i++) {
-        dict_prefetch_second(prefetch->keys[i].dict, prefetch->keys[i].hash);
+        items[i] = items[i] != NULL ? items[i] : dict_prefetch_second(keys[i].dict, keys[i].hash);
     }
-    fetch_elements(prefetch);
+    for (uint32_t i = 0; i < prefetch->count; i++) {
+        if (items[i] != NULL) {
+            item_prefetch_value(items[i]);
+            has_container |= items[i]->type != VALUE_TYPE_STRING;
+        }
+    }
+    if (has_container) {
+        fetch_elements(prefetch, items);
+    }
 }

@@ -171,7 +171,7 @@ void keyspace_note_added(struct keyspace *keyspace, const struct spot *spot, str
     item->is_stored =
         link != NULL || dict_find(&spot->database->leaving.dict, spot->key, spot->hash) != NULL;
     if (link != NULL) {
-        struct item *noted = dict_remove(&removed->dict, link);
+        struct item *noted = dict_remove(&removed->dict, link, spot->hash);
         removed->bytes -= item_memory(noted);
         keyspace->item_bytes -= item_memory(noted);
         item_free(noted);

@@ -16,7 +16,7 @@
 enum {
     SAMPLE_VALUES = 64,
     SAMPLE_DIVISOR = 4,
-    STEP_BUCKETS = 2048,
+    STEP_BUCKETS = 256,
     /* Saved values keep this part of the limit, even if unsaved ones need all of it. Otherwise the
      * sweep would search the whole table for each of the last few. */
     KEPT_DIVISOR = 8,
@@ -81,7 +81,7 @@ void cold_note_restored(struct keyspace *keyspace, struct database *database, st
 /* ---- The walk ---- */
 
 /* Returns the next bucket of the sweep's database, or NULL after it has moved to the next one. */
-static struct item **next_bucket(struct keyspace *keyspace, bool has_candidates)
+static struct bucket *next_bucket(struct keyspace *keyspace, bool has_candidates)
 {
     struct cold_state *cold = &keyspace->cold;
     struct dict *dict = &keyspace->databases[cold->database].dict;
@@ -119,12 +119,14 @@ void cold_drop_saved(struct keyspace *keyspace, struct database *database)
 {
     struct dict *dict = &database->dict;
     for (uint64_t i = 0; i < dict_buckets_count(dict) && database->memory.loose_bytes > 0; i++) {
-        for (struct item **link = dict_walk_bucket(dict, i); *link != NULL; link = &(*link)->next) {
+        struct bucket *bucket = dict_walk_bucket(dict, i);
+        struct item **link;
+        for (uint32_t at = 0; (link = bucket_link(bucket, at)) != NULL; at++) {
             if (cold_may_drop(keyspace, &(struct spot){.database = database, .link = link})) {
                 drop(keyspace, database, *link);
             }
         }
-        pause_after(PAUSE_ELEMENT_BYTES);
+        pause_after((size_t)BUCKET_SLOTS * PAUSE_ELEMENT_BYTES);
     }
 }
 
@@ -157,11 +159,14 @@ static void sweep_step(struct keyspace *keyspace, bool spares_source)
     struct database *database = &keyspace->databases[cold->database];
     struct candidate sample[SAMPLE_VALUES];
     uint32_t count = 0;
+    struct bucket *bucket = NULL;
     struct item **link = NULL;
     for (uint32_t i = 0; i < STEP_BUCKETS && count < SAMPLE_VALUES &&
-                         (link = next_bucket(keyspace, database->memory.loose_bytes > 0)) != NULL;
+                         (bucket = next_bucket(keyspace, database->memory.loose_bytes > 0)) != NULL;
          i++) {
-        for (struct item *item = *link; item != NULL && count < SAMPLE_VALUES; item = item->next) {
+        for (uint32_t at = 0; count < SAMPLE_VALUES && (link = bucket_link(bucket, at)) != NULL;
+             at++) {
+            struct item *item = *link;
             if (!item_has_flag(item, ITEM_IS_LOOSE)) {
                 continue;
             }
@@ -338,12 +343,13 @@ bool keyspace_warm_some(struct keyspace *keyspace)
     struct cold_state *cold = &keyspace->cold;
     const uint32_t number = cold->database;
     const bool has_stubs = keyspace->databases[number].memory.cold_keys > 0;
+    struct bucket *bucket = NULL;
     struct item **link = NULL;
     bool has_ordered = false;
-    for (uint32_t i = 0; i < STEP_BUCKETS && (link = next_bucket(keyspace, has_stubs)) != NULL;
+    for (uint32_t i = 0; i < STEP_BUCKETS && (bucket = next_bucket(keyspace, has_stubs)) != NULL;
          i++) {
-        for (const struct item *item = *link; item != NULL; item = item->next) {
-            const enum wanted wanted = keyspace_want(keyspace, number, item, LOAD_IN_BACKGROUND);
+        for (uint32_t at = 0; (link = bucket_link(bucket, at)) != NULL; at++) {
+            const enum wanted wanted = keyspace_want(keyspace, number, *link, LOAD_IN_BACKGROUND);
             if (wanted == WANTED_LATER) {
                 cold->position--;
                 return false;

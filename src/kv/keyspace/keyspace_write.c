@@ -41,7 +41,8 @@ static struct item *exchange(struct keyspace *keyspace, const struct spot *spot,
                              int64_t expiry_ms)
 {
     keyspace_unwatch_fields(keyspace, spot->database, *spot->link);
-    struct item *old = dict_replace(spot->link, item);
+    struct item *old = *spot->link;
+    *spot->link = item;
     if (keyspace->slots.is_counting &&
         (old->is_volatile != item->is_volatile || item_is_timed(old) != item_is_timed(item))) {
         keyspace_tally_item(keyspace, spot->database, old, -1);

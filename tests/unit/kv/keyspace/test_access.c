@@ -4,6 +4,7 @@
 #include "base/prng.h"
 #include "kv/keyspace/access.h"
 #include "kv/keyspace/keyspace.h"
+#include "kv/keyspace/keyspace_internal.h"
 #include "kv/value.h"
 #include "lib/unit.h"
 
@@ -169,8 +170,11 @@ UNIT_TEST(keyspace_sample, only_what_removing_keys_gives_back_is_lasting)
         keyspace_lookup_read(keyspace, 0, SLICE_LITERAL("0"), KEYSPACE_UNTOUCHED);
     uint64_t item_bytes = keyspace_item_memory(item);
     CU_ASSERT_TRUE(full >= KEYS * item_bytes);
+    const struct dict *dict = &keyspace->databases[0].dict;
+    const uint64_t table_bytes = dict_lasting_memory(dict);
     CU_ASSERT_TRUE(keyspace_delete(keyspace, 0, SLICE_LITERAL("0")));
-    CU_ASSERT_EQUAL(keyspace_lasting_bytes(keyspace), full - item_bytes);
+    CU_ASSERT_EQUAL(keyspace_lasting_bytes(keyspace) - dict_lasting_memory(dict),
+                    full - table_bytes - item_bytes);
     keyspace_flush(keyspace, 0);
     CU_ASSERT_EQUAL(keyspace_lasting_bytes(keyspace), 0);
     set(keyspace, "0", KEYSPACE_NEVER);

@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/cell.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/prng.h"
 #include "kv/keyspace/dict.h"
@@ -49,7 +51,8 @@ static void insert(struct fixture *fixture, uint32_t number)
 
 static void remove_key(struct fixture *fixture, uint32_t number)
 {
-    item_free(dict_remove(&fixture->dict, find(fixture, number)));
+    struct item **link = find(fixture, number);
+    item_free(dict_remove(&fixture->dict, link, dict_hash(&fixture->dict, item_key(*link))));
 }
 
 UNIT_TEST(dict, finds_every_key_at_every_size)
@@ -72,6 +75,72 @@ UNIT_TEST(dict, finds_every_key_at_every_size)
     CU_ASSERT_EQUAL(wrong, 0);
     CU_ASSERT_EQUAL(fixture.dict.count, 0);
     CU_ASSERT(dict_memory(&fixture.dict) < 64 * 1024);
+    tear_down(&fixture);
+}
+
+UNIT_TEST(dict, takes_under_14_bytes_for_a_key_at_every_size)
+{
+    struct fixture fixture;
+    set_up(&fixture);
+    uint32_t too_large = 0;
+    for (uint32_t i = 1; i <= KEYS_MAX; i++) {
+        insert(&fixture, i);
+        too_large += i > 2000 && !dict_is_resizing(&fixture.dict) &&
+                     dict_memory(&fixture.dict) >= UINT64_C(14) * i;
+    }
+    CU_ASSERT_EQUAL(too_large, 0);
+    tear_down(&fixture);
+}
+
+/* All items share one bucket, whose overflow grows and shrinks through every length. */
+UNIT_TEST(dict, a_bucket_keeps_its_items_with_their_tags)
+{
+    enum { ITEMS = 30 };
+    static uint64_t memory[ITEMS];
+    struct bucket_table table = bucket_table_create(1);
+    struct bucket *first = bucket_of_hash(&table, 0);
+    for (uint32_t i = 0; i < ITEMS; i++) {
+        bucket_add(&table, i, (struct item *)&memory[i]);
+    }
+    for (uint32_t left = ITEMS; left > 0; left--) {
+        cell_force_moves(true);
+        bucket_compact(first);
+        cell_force_moves(false);
+        for (uint32_t i = 0; i < ITEMS; i++) {
+            uint32_t found = 0;
+            for (struct bucket *bucket = first; bucket != NULL; bucket = bucket_overflow(bucket)) {
+                for (uint64_t matches = bucket_match(bucket, (uint8_t)i, UINT8_MAX); matches != 0;
+                     found++) {
+                    CU_ASSERT_PTR_EQUAL(*bucket_take_match(bucket, &matches), &memory[i]);
+                }
+            }
+            CU_ASSERT_EQUAL(found, memory[i] == 0);
+        }
+        CU_ASSERT_PTR_NULL(bucket_link(first, left));
+        *(uint64_t *)bucket_remove(&table, 0, bucket_link(first, 41 % left)) = 1;
+    }
+    CU_ASSERT_EQUAL(table.overflow_bytes, 0);
+    mem_free(table.memory);
+}
+
+/* Nodes of all versions must agree on the cells. */
+static void check_cell(struct item *item, void *context)
+{
+    const uint64_t *mask_and_cell = context;
+    CU_ASSERT_EQUAL(hash_bytes(42, item_key(item)) & mask_and_cell[0], mask_and_cell[1]);
+}
+
+UNIT_TEST(dict, a_cell_has_the_keys_whose_hash_ends_in_its_number)
+{
+    struct fixture fixture;
+    set_up(&fixture);
+    for (uint32_t i = 0; i < 400; i++) {
+        insert(&fixture, i);
+        const uint64_t cells = dict_cells_count(&fixture.dict);
+        for (uint64_t cell = 0; cell < cells; cell++) {
+            dict_visit_cell(&fixture.dict, cell, check_cell, (uint64_t[]){cells - 1, cell});
+        }
+    }
     tear_down(&fixture);
 }
 
@@ -111,7 +180,7 @@ UNIT_TEST(dict, steps_alone_shrink_a_table_that_is_much_too_large)
         dict_step(&fixture.dict, 1024);
     }
     CU_ASSERT_FALSE(dict_is_resizing(&fixture.dict));
-    CU_ASSERT(dict_memory(&fixture.dict) <= 64 * sizeof(struct item *));
+    CU_ASSERT(dict_buckets_count(&fixture.dict) <= 8);
     CU_ASSERT_PTR_NOT_NULL(find(&fixture, 9));
     tear_down(&fixture);
 }

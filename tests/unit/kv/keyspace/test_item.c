@@ -42,7 +42,7 @@ UNIT_TEST(item, a_small_integer_shares_a_word_with_a_short_key)
 {
     struct value value = integer_value(9999);
     struct item *item = item_create(SLICE_LITERAL("k12345"), &value, false);
-    CU_ASSERT_EQUAL(item_memory(item), 32);
+    CU_ASSERT_EQUAL(item_memory(item), 24);
     item_free(item);
 }
 

@@ -129,12 +129,12 @@ UNIT_TEST(keyspace_random, a_table_that_was_larger_picks_the_same)
 
 UNIT_TEST(keyspace_random, a_table_that_is_resized_picks_the_same)
 {
-    struct keyspace *resting = create(1200); /* it doubles beyond 1,024 */
-    struct keyspace *growing = create(1200);
-    struct keyspace *shrinking = create(10000);
+    struct keyspace *resting = create(1300); /* it doubles beyond 1,280 */
+    struct keyspace *growing = create(1300);
+    struct keyspace *shrinking = create(12000);
     finish_housekeeping(resting);
     finish_housekeeping(shrinking);
-    for (uint32_t i = 10000; i-- > 1200;) {
+    for (uint32_t i = 12000; i-- > 1300;) {
         delete_key(shrinking, i);
     }
     CU_ASSERT_FALSE(dict_is_resizing(&resting->databases[0].dict));
