@@ -187,14 +187,15 @@ void session_push(struct session *session, const struct request *request,
         bytes += sizeof(uint32_t) + arguments[i].size;
     }
     ASSERT(bytes <= UINT32_MAX);
-    struct request sized = *request;
-    sized.bytes = (uint32_t)bytes;
-    sized.reply_bytes = (uint32_t)reply.size;
-    sized.taken_ms = executor_now_ms(session->executor);
-    sized.writes_before = session->writes_taken;
-    uint8_t *at = buf_reserve(&session->requests, sizeof(sized) + bytes);
-    memcpy(at, &sized, sizeof(sized));
-    at += sizeof(sized);
+    uint8_t *at = buf_reserve(&session->requests, sizeof(*request) + bytes);
+    struct __attribute__((packed, may_alias)) {
+        struct request request;
+    } *queued = memcpy(at, request, sizeof(*request));
+    queued->request.bytes = (uint32_t)bytes;
+    queued->request.reply_bytes = (uint32_t)reply.size;
+    queued->request.taken_ms = executor_now_ms(session->executor);
+    queued->request.writes_before = session->writes_taken;
+    at += sizeof(*request);
     for (uint32_t i = 0; i < request->arguments_count; i++) {
         uint32_t size = (uint32_t)arguments[i].size;
         memcpy(at, &size, sizeof(size));
@@ -207,8 +208,8 @@ void session_push(struct session *session, const struct request *request,
     if (reply.size > 0) {
         memcpy(at, reply.bytes, reply.size);
     }
-    buf_commit(&session->requests, sizeof(sized) + bytes);
-    session->requests_pushed += sizeof(sized) + bytes;
+    buf_commit(&session->requests, sizeof(*request) + bytes);
+    session->requests_pushed += sizeof(*request) + bytes;
     session->requests_count++;
 }
 
@@ -244,7 +245,8 @@ const struct slice *session_arguments(const struct session *session, const struc
 
 uint32_t session_prefetch(const struct session *session, const struct keyspace *keyspace)
 {
-    struct keyspace_prefetch prefetch = {.count = 0};
+    struct keyspace_prefetch prefetch;
+    prefetch.count = 0;
     const uint8_t *at = buf_slice(&session->requests).bytes;
     uint32_t count = 0;
     uint32_t reads = session->requests_count - session->writes_count;

@@ -142,7 +142,8 @@ const struct item *command_find_untouched(struct command_context *context, uint3
 
 void command_prefetch(const struct command_context *context, uint32_t argument, uint32_t step)
 {
-    struct keyspace_prefetch prefetch = {.count = 0};
+    struct keyspace_prefetch prefetch;
+    prefetch.count = 0;
     uint32_t behind = context->arguments_count - argument;
     if ((argument - 1) / step % KEYSPACE_PREFETCH_MAX != 0 || behind <= step) {
         return;

@@ -69,11 +69,30 @@ uint64_t loop_free_bytes(const struct loop *loop)
     return loop->measure_free_bytes == NULL ? UINT64_MAX : loop->measure_free_bytes();
 }
 
+/* Whether this thread has read the clock within about a microsecond. Two readings take an eighth of
+ * the time of a GET, and the cycle counter is much cheaper. A counter that jumps only causes
+ * another reading. */
+static bool is_reading_fresh(void)
+{
+#if defined(__x86_64__)
+    enum { FRESH_CYCLES = 4096 };
+    static _Thread_local uint64_t read_at;
+    const uint64_t cycles = __builtin_ia32_rdtsc();
+    if (cycles - read_at < FRESH_CYCLES) {
+        return true;
+    }
+    read_at = cycles;
+#endif
+    return false;
+}
+
 uint64_t loop_monotonic_us(void)
 {
+    static _Thread_local uint64_t now_us;
     /* Unlike CLOCK_MONOTONIC it does not stand still while the machine sleeps and the others elect
      * another leader (raft/lease.c). */
-    return (uint64_t)clock_us(CLOCK_BOOTTIME);
+    now_us = is_reading_fresh() ? now_us : (uint64_t)clock_us(CLOCK_BOOTTIME);
+    return now_us;
 }
 
 int64_t loop_wall_us(void)

@@ -51,7 +51,7 @@ void loop_sleep(struct loop *loop);
 /* Measures the memory that the process can still get, which is slow. UINT64_MAX: it is unknown. */
 uint64_t loop_free_bytes(const struct loop *loop);
 
-/* Monotonic microseconds, read now. */
+/* Monotonic microseconds, read at most a few microseconds ago. */
 uint64_t loop_monotonic_us(void);
 
 /* Unix microseconds, read now. */

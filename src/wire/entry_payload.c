@@ -434,10 +434,19 @@ static inline bool get_plain_command(struct bytes_reader *commands,
     const uint32_t count = *at++;
     struct slice *const slices = arguments->slices;
     for (uint32_t i = 0; i < count; i++) {
-        if (at == end || *at >= ONE_BYTE_END || *at >= end - at) {
+        if (at == end) {
             return false;
         }
-        const size_t size = *at++;
+        size_t size = *at++;
+        if (size >= ONE_BYTE_END) {
+            if (at == end || *at == 0 || *at >= ONE_BYTE_END) {
+                return false;
+            }
+            size += (*at++ - 1u) * (size_t)ONE_BYTE_END;
+        }
+        if (size > (size_t)(end - at)) {
+            return false;
+        }
         slices[i] = (struct slice){at, size};
         at += size;
     }

@@ -18,7 +18,7 @@ struct change_chunk {
 };
 
 /* Before each key. */
-struct record {
+struct __attribute__((packed, may_alias)) record {
     uint32_t entries; /* from the first change of the chunk to this one */
     uint32_t key_bytes;
     uint16_t cause;
@@ -116,14 +116,14 @@ void change_log_add(struct change_log *log, uint64_t index, enum change_kind kin
         return; /* what comes next begins behind it */
     }
     struct change_chunk *chunk = log->last;
-    const struct record record = {.entries = (uint32_t)(index - chunk->index),
-                                  .key_bytes = (uint32_t)key.size,
-                                  .cause = log->cause,
-                                  .kind = (uint8_t)kind,
-                                  .database = (uint8_t)database};
-    memcpy(chunk->bytes + chunk->used, &record, sizeof(record));
+    *(struct record *)(chunk->bytes + chunk->used) =
+        (struct record){.entries = (uint32_t)(index - chunk->index),
+                        .key_bytes = (uint32_t)key.size,
+                        .cause = log->cause,
+                        .kind = (uint8_t)kind,
+                        .database = (uint8_t)database};
     if (key.size > 0) {
-        memcpy(chunk->bytes + chunk->used + sizeof(record), key.bytes, key.size);
+        memcpy(chunk->bytes + chunk->used + sizeof(struct record), key.bytes, key.size);
     }
     chunk->used += (uint32_t)record_bytes;
     if (chunk->capacity - chunk->used > PREFETCH_BYTES) { /* the ring is larger than the caches */

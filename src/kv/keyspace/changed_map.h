@@ -32,6 +32,13 @@ static inline void changed_map_add(struct changed_map *map, uint64_t hash)
     }
 }
 
+static inline void changed_map_prefetch(const struct changed_map *map, uint64_t hash)
+{
+    if (map->words != NULL) {
+        mem_prefetch(&map->words[(dict_scan_place(hash) >> map->shift) / 64]);
+    }
+}
+
 /* Moves a cursor of dict_scan on to where a key may have changed, if it is not there. False: none
  * has, from there to the end. */
 bool changed_map_seek(const struct changed_map *map, uint64_t *cursor);

@@ -269,30 +269,18 @@ uint64_t dict_scan(const struct dict *dict, uint64_t cursor, dict_visitor *visit
         return 0;
     }
     uint64_t mask = scan_mask(dict);
-    visit_matching(dict, cursor, mask, visit, context);
-    return next_cursor(cursor, mask);
-}
-
-static void prefetch_item(struct item *item, void *context)
-{
-    (void)context;
-    item_prefetch(item);
-}
-
-uint64_t dict_scan_prefetch(const struct dict *dict, uint64_t cursor)
-{
-    /* Without it each bucket costs two misses in a row. A resize is too short to matter. */
-    if (dict->count == 0 || dict_is_resizing(dict)) {
-        return 0;
-    }
     const struct bucket_table *table = &dict->tables[0];
-    const uint64_t mask = scan_mask(dict);
+    if (dict_is_resizing(dict)) {
+        visit_matching(dict, cursor, mask, visit, context);
+        return next_cursor(cursor, mask);
+    }
+    /* At the first step in a bucket, the next two are prefetched. */
     if (bucket_tag(table, cursor & mask) == 0) {
         const uint64_t next = next_cursor(cursor, table->count - 1);
         mem_prefetch(bucket_overflow(bucket_of_hash(table, next)));
         mem_prefetch(bucket_of_hash(table, next_cursor(next, table->count - 1)));
     }
-    visit_tagged(table, cursor, mask, prefetch_item, NULL);
+    visit_tagged(table, cursor, mask, visit, context);
     return next_cursor(cursor, mask);
 }
 

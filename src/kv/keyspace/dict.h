@@ -78,10 +78,6 @@ typedef void dict_visitor(struct item *item, void *context);
  */
 uint64_t dict_scan(const struct dict *dict, uint64_t cursor, dict_visitor *visit, void *context);
 
-/* Fetches into the cache what dict_scan will read at a cursor, and returns the next cursor; or
- * 0, where it cannot. */
-uint64_t dict_scan_prefetch(const struct dict *dict, uint64_t cursor);
-
 /* Where in a scan a hash, or a cursor, comes: its bits backwards. And the cursor of such a place.
  */
 static inline uint64_t dict_scan_place(uint64_t bits)

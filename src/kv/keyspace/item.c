@@ -237,13 +237,16 @@ bool item_overwrite(struct item *item, const struct value *value)
         cell_size(old_size - item->inline_size + inline_size) != cell_size(old_size)) {
         return false;
     }
-    item->inline_size = inline_size & 0xff;
+    /* Writing single bytes of the header would stall the next read of its words. */
+    if (inline_size != item->inline_size || item->encoding != value->encoding) {
+        item->inline_size = inline_size & 0xff;
+        item->encoding = (uint64_t)value->encoding & 0x7;
+    }
     put_inline(item, value);
-    item->encoding = (uint64_t)value->encoding & 0x7;
     return true;
 }
 
-struct value item_value(const struct item *item)
+inline struct value item_value(const struct item *item)
 {
     struct value value = {.type = (enum value_type)item->type,
                           .encoding = (enum value_encoding)item->encoding};

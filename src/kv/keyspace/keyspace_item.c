@@ -18,7 +18,7 @@ struct item_facts keyspace_item_facts(const struct item *item)
     return item_facts(item);
 }
 
-struct value keyspace_item_value(const struct keyspace *keyspace, const struct item *item)
+inline struct value keyspace_item_value(const struct keyspace *keyspace, const struct item *item)
 {
     keyspace_load(keyspace, item);
     return item_value(item);

@@ -26,6 +26,7 @@ void keyspace_prefetch_add_command(struct keyspace_prefetch *prefetch,
     *key = (struct keyspace_prefetch_key){.dict = dict, .hash = dict_hash(dict, arguments[0])};
     if (arguments_count > 1) {
         key->second = arguments[1];
+        changed_map_prefetch(&keyspace->databases[database].changed, key->hash);
         key->last = arguments[arguments_count - 1];
     }
     dict_prefetch_bucket(dict, key->hash);

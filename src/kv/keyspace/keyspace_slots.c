@@ -39,10 +39,16 @@ static void visit_if_new(struct item *item, void *context)
     }
 }
 
+static void prefetch_item(struct item *item, void *context)
+{
+    (void)context;
+    item_prefetch(item);
+}
+
 static void prefetch_buckets(const struct dict *dict, uint64_t cursor)
 {
     for (uint32_t i = 0; i < PREFETCH_BUCKETS; i++) {
-        cursor = dict_scan_prefetch(dict, cursor);
+        cursor = dict_scan(dict, cursor, prefetch_item, NULL);
         if (cursor == 0) {
             return;
         }

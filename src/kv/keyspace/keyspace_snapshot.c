@@ -43,7 +43,7 @@
 #include "kv/types/container_types.h"
 
 /* Buckets that are fetched into the cache together, before they are looked at. */
-enum { PREFETCH_BUCKETS = 16 };
+enum { PREFETCH_BUCKETS = 32 };
 
 void keyspace_init_database(struct keyspace *keyspace, struct database *database,
                             uint64_t hash_seed, uint32_t slot)
@@ -376,12 +376,33 @@ static void visit_leaving(struct item *item, void *context)
     state_row_encode(&row, step->budget.out);
 }
 
-static void prefetch(const struct dict *dict, const struct changed_map *changed, uint64_t cursor)
+struct upcoming {
+    const struct item *items[2 * PREFETCH_BUCKETS];
+    uint32_t count;
+};
+
+static void note_upcoming(struct item *item, void *context)
 {
-    for (uint32_t i = 0; i < PREFETCH_BUCKETS && changed_map_seek(changed, &cursor); i++) {
-        cursor = dict_scan_prefetch(dict, cursor);
-        if (cursor == 0) {
-            return;
+    struct upcoming *upcoming = context;
+    if (upcoming->count < 2 * PREFETCH_BUCKETS) {
+        upcoming->items[upcoming->count++] = item;
+        item_prefetch(item);
+    }
+}
+
+/* Prefetches the next items, and then the values of those that have changed. */
+static void prefetch(const struct snapshot_window *window, const struct dict *dict,
+                     const struct changed_map *changed, uint64_t cursor)
+{
+    struct upcoming upcoming;
+    upcoming.count = 0;
+    for (uint32_t i = 0; i < PREFETCH_BUCKETS && changed_map_seek(changed, &cursor) &&
+                         (cursor = dict_scan(dict, cursor, note_upcoming, &upcoming)) != 0;
+         i++) {
+    }
+    for (uint32_t i = 0; i < upcoming.count; i++) {
+        if (snapshot_window_has(window, upcoming.items[i]->modified_index)) {
+            item_prefetch_value(upcoming.items[i]);
         }
     }
 }
@@ -396,7 +417,7 @@ static void go_on(struct step *step, struct walk *walk, const struct dict *dict,
             return;
         }
         if (i % PREFETCH_BUCKETS == 0) {
-            prefetch(dict, changed, walk->cursor);
+            prefetch(&step->keyspace->window, dict, changed, walk->cursor);
         }
         step->cursor = walk->cursor;
         walk->cursor = step->database->memory.string_mask == 0
