@@ -157,14 +157,14 @@ static void sweep_step(struct keyspace *keyspace, bool spares_source)
 {
     struct cold_state *cold = &keyspace->cold;
     struct database *database = &keyspace->databases[cold->database];
-    struct candidate sample[SAMPLE_VALUES];
+    struct candidate sample[2 * SAMPLE_VALUES]; /* so that the last bucket fits */
     uint32_t count = 0;
     struct bucket *bucket = NULL;
     struct item **link = NULL;
     for (uint32_t i = 0; i < STEP_BUCKETS && count < SAMPLE_VALUES &&
                          (bucket = next_bucket(keyspace, database->memory.loose_bytes > 0)) != NULL;
          i++) {
-        for (uint32_t at = 0; count < SAMPLE_VALUES && (link = bucket_link(bucket, at)) != NULL;
+        for (uint32_t at = 0; count < 2 * SAMPLE_VALUES && (link = bucket_link(bucket, at)) != NULL;
              at++) {
             struct item *item = *link;
             if (!item_has_flag(item, ITEM_IS_LOOSE)) {
