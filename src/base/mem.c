@@ -119,6 +119,11 @@ void *mem_alloc_zeroed(size_t count, size_t size)
     return check(calloc(count, size), count * size);
 }
 
+void *mem_alloc_table(size_t count, size_t size)
+{
+    return advise(mem_alloc_zeroed(count, size), count * size);
+}
+
 void *mem_realloc(void *memory, size_t size)
 {
     size = size == 0 ? 1 : size;
@@ -210,9 +215,7 @@ void mem_grant(void *memory, size_t size)
 
 void mem_populate(void *memory, size_t size)
 {
-    if (size >= HUGE_BYTES_MIN) {
-        advise_pages(memory, size, MADV_HUGEPAGE);
-    }
+    mem_prefer_huge_pages(memory, size);
     /* Kernels before 5.14 refuse: then each page comes with its fault. */
     (void)madvise(memory, size, MADV_POPULATE_WRITE);
 }
@@ -220,6 +223,13 @@ void mem_populate(void *memory, size_t size)
 void mem_discard(void *memory, size_t size)
 {
     advise_pages(memory, size, MADV_DONTNEED);
+}
+
+void mem_prefer_huge_pages(void *memory, size_t size)
+{
+    if (size >= HUGE_BYTES_MIN) {
+        advise_pages(memory, size, MADV_HUGEPAGE);
+    }
 }
 
 void mem_avoid_huge_pages(void *memory, size_t size)

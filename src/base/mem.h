@@ -15,6 +15,10 @@ void *mem_alloc(size_t size) __attribute__((malloc, returns_nonnull, alloc_size(
 void *mem_alloc_zeroed(size_t count, size_t size)
     __attribute__((malloc, returns_nonnull, alloc_size(1, 2)));
 
+/* As mem_alloc_zeroed, for an array whose pages will all be used. A large one gets huge pages. */
+void *mem_alloc_table(size_t count, size_t size)
+    __attribute__((malloc, returns_nonnull, alloc_size(1, 2)));
+
 /* Grows or shrinks; memory may be NULL. The old pointer is gone afterwards. */
 void *mem_realloc(void *memory, size_t size) __attribute__((returns_nonnull, alloc_size(2)));
 
@@ -55,6 +59,9 @@ void mem_populate(void *memory, size_t size);
 /* Returns the whole pages within a range of any allocated memory to the system. Their contents are
  * lost, and they take memory again when they are next touched. */
 void mem_discard(void *memory, size_t size);
+
+/* Asks for transparent huge pages in a range that is large enough for one. */
+void mem_prefer_huge_pages(void *memory, size_t size);
 
 /* Excludes a range from transparent huge pages, until a large block is allocated in it. The kernel
  * would otherwise fill the pages that were returned to the system, to make huge ones. */

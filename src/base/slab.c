@@ -2,6 +2,10 @@
  *
  * The descriptors of the slabs lie together at the start of their region. At equal distances of
  * 64 KiB they would push each other out of the processor's cache.
+ *
+ * With much data, most accesses to a key miss the TLB. So a region that is filled without holes
+ * lies in huge pages. They are split where a slab is returned, and are used again once no hole is
+ * left.
  */
 #include "base/slab.h"
 
@@ -24,6 +28,8 @@ enum {
     CLASS_COUNT = 256,
     /* A region counts in full against RLIMIT_AS, however little of it is used. */
     REGION_BYTES = 16 * 1024 * 1024,
+    /* Below this much data, the unused rest of a huge page would matter. */
+    HUGE_FROM_BYTES = 24 * 1024 * 1024,
     /* Each pool keeps this much memory in empty slabs, for reuse. */
     KEPT_BYTES_MAX = 2 * 1024 * 1024,
     /* A call that returns memory interrupts all processors that the process has threads on, which
@@ -40,6 +46,12 @@ struct slab {
     bool is_draining; /* compaction is emptying it */
     bool is_kept;     /* empty, with its memory */
     bool is_revoked;  /* empty, and not accessible */
+};
+
+/* It takes the place of a region's first descriptor. */
+struct region {
+    uint32_t returned_count; /* of its slabs */
+    bool is_huge;
 };
 
 /* The slabs of one size. */
@@ -102,7 +114,7 @@ static struct pool *pool_of(size_t size)
     return size <= SMALL_PIECE_BYTES_MAX ? &small_pool : &large_pool;
 }
 
-/* The descriptors of the region that memory lies in. The first one is not used. */
+/* The descriptors of the region that memory lies in. The first one is its header. */
 static struct slab *region_of(const void *memory)
 {
     return (struct slab *)((uintptr_t)memory / REGION_BYTES * REGION_BYTES);
@@ -132,6 +144,21 @@ static size_t round_to_pages(size_t size)
 
 /* ---- Empty slabs ---- */
 
+static struct region *header_of(const struct slab *slab)
+{
+    return (struct region *)(void *)region_of(slab);
+}
+
+/* Without this advice, the kernel would fill the holes again to make huge pages. */
+static void advise_region(const struct slab *slab, struct region header)
+{
+    if (header.is_huge && header.returned_count == 0) {
+        mem_prefer_huge_pages(region_of(slab), REGION_BYTES);
+    } else if (header.is_huge || !allows_huge_pages) {
+        mem_avoid_huge_pages(region_of(slab), REGION_BYTES);
+    }
+}
+
 static struct slab *take_empty_slab(struct pool *pool)
 {
     if (pool->kept_count > 0) {
@@ -142,15 +169,20 @@ static struct slab *take_empty_slab(struct pool *pool)
     }
     struct list *link = list_pop_front(&pool->returned);
     if (link != NULL) {
-        return LIST_MEMBER(link, struct slab, link);
+        struct slab *slab = LIST_MEMBER(link, struct slab, link);
+        if (--header_of(slab)->returned_count == 0) {
+            advise_region(slab, *header_of(slab));
+        }
+        return slab;
     }
     if (pool->newest == NULL || pool->newest + 1 == region_end(pool, pool->newest)) {
         pool->newest = mem_reserve_revoked(REGION_BYTES);
-        if (!allows_huge_pages) {
-            mem_avoid_huge_pages(pool->newest, REGION_BYTES);
-        }
+        const struct region header = {.is_huge =
+                                          active_bytes >= HUGE_FROM_BYTES && !revokes_access};
+        advise_region(pool->newest, header);
         pool->grants_each = revokes_access;
         mem_grant(pool->newest, revokes_access ? (size_t)1 << pool->slab_bits : REGION_BYTES);
+        *header_of(pool->newest) = header;
     }
     (++pool->newest)->is_revoked = pool->grants_each;
     return pool->newest;
@@ -213,6 +245,13 @@ static void trim_pool(struct pool *pool)
         first--;
     }
     size_t bytes = (size_t)(end - first) << pool->slab_bits;
+    struct region *header = header_of(first);
+    header->returned_count += (uint32_t)(end - first);
+    if (header->is_huge) {
+        advise_region(first, *header);
+        /* This splits a huge page now. Otherwise its parts are freed only under memory pressure. */
+        (void)madvise(pieces_of(pool, first), bytes, MADV_COLD);
+    }
     /* The kernel refuses for locked memory, which then stays. */
     (void)madvise(pieces_of(pool, first), bytes, MADV_DONTNEED);
     bool is_revoked = revokes_access && mprotect(pieces_of(pool, first), bytes, PROT_NONE) == 0;

@@ -418,8 +418,8 @@ static void grow_arguments(struct command_arguments *arguments)
     arguments->capacity = capacity;
 }
 
-/* The usual command, which every node reads several times: it has no flags, all its numbers take
- * one byte, and its arguments fit. False: it is another one, and only the slices were changed. */
+/* The usual command, which every node reads several times: it has no flags, its arguments fit, and
+ * their sizes take one or two bytes. False: it is another one, and only the slices were changed. */
 static inline bool get_plain_command(struct bytes_reader *commands,
                                      struct command_arguments *arguments)
 {

@@ -18,7 +18,7 @@ static size_t bytes_of(const struct bucket *overflow)
 
 struct bucket_table bucket_table_create(uint64_t count)
 {
-    uint8_t *memory = mem_alloc_zeroed(count + 1, BUCKET_BYTES);
+    uint8_t *memory = mem_alloc_table(count + 1, BUCKET_BYTES);
     return (struct bucket_table){
         .lines = memory + -(uintptr_t)memory % BUCKET_BYTES, .memory = memory, .count = count};
 }

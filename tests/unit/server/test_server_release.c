@@ -125,8 +125,8 @@ UNIT_TEST(server_release, nothing_moves_while_a_script_is_paused)
     end();
 }
 
-/* Whether the mapping that holds an address has the flag of MADV_NOHUGEPAGE. */
-static bool avoids_huge_pages(const void *memory)
+/* Whether the mapping that holds an address has a flag, such as " nh" for MADV_NOHUGEPAGE. */
+static bool has_flag(const void *memory, const char *flag)
 {
     char line[1024];
     bool is_inside = false;
@@ -142,13 +142,32 @@ static bool avoids_huge_pages(const void *memory)
         }
     }
     (void)fclose(file);
-    return is_inside && strstr(line, " nh") != NULL;
+    return is_inside && strstr(line, flag) != NULL;
 }
 
-UNIT_TEST(server_release, slabs_are_excluded_from_huge_pages_if_the_kernel_has_them)
+UNIT_TEST(server_release, only_later_regions_without_holes_ask_for_huge_pages)
 {
-    void *piece = slab_alloc(PIECE_BYTES);
-    CU_ASSERT_EQUAL(avoids_huge_pages(piece),
-                    access("/sys/kernel/mm/transparent_hugepage", F_OK) == 0);
-    slab_free(piece, PIECE_BYTES);
+    enum { COUNT = 5000, HOLE = 4000, HOLE_COUNT = 40 };
+    static void *many[COUNT];
+    const bool has_them = access("/sys/kernel/mm/transparent_hugepage", F_OK) == 0;
+    slab_revoke_when_trimmed(false);
+    for (int i = 0; i < COUNT; i++) {
+        many[i] = slab_alloc(PIECE_BYTES);
+    }
+    const void *hole = many[HOLE + HOLE_COUNT / 2];
+    CU_ASSERT_EQUAL(has_flag(many[0], " nh"), has_them);
+    CU_ASSERT_EQUAL(has_flag(hole, " hg"), has_them);
+    for (int i = HOLE; i < HOLE + HOLE_COUNT; i++) {
+        slab_free(many[i], PIECE_BYTES);
+    }
+    slab_trim_all();
+    CU_ASSERT_EQUAL(has_flag(hole, " nh"), has_them);
+    for (int i = HOLE; i < HOLE + HOLE_COUNT; i++) {
+        many[i] = slab_alloc(PIECE_BYTES);
+    }
+    CU_ASSERT_EQUAL(has_flag(hole, " hg"), has_them);
+    for (int i = 0; i < COUNT; i++) {
+        slab_free(many[i], PIECE_BYTES);
+    }
+    slab_trim_all();
 }
