@@ -228,3 +228,17 @@ void sim_archive_request_mark(struct sim_archive *archive)
     }
     sim_archive_await(archive);
 }
+
+uint64_t sim_archive_left_index(const struct lab *lab)
+{
+    struct shard_mark mark;
+    uint64_t index = lab->oracle.committed_count;
+    const struct replica *replica = lab->nodes[0].replica;
+    if (replica != NULL && shards_state(replica)->standing == SHARD_MEMBER) {
+        return UINT64_MAX;
+    }
+    while (index > 0 && !shard_mark_read(sim_archive_entry(lab, index), &mark)) {
+        index--;
+    }
+    return index;
+}

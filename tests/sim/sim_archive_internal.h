@@ -70,5 +70,7 @@ void sim_archiver_run(struct sim_audit *audit);
 void sim_archive_note_births(struct sim_archive *archive);
 /* At rest: asks shard 0 for a mark, and runs until all shards have it. */
 void sim_archive_request_mark(struct sim_archive *archive);
+/* A removed shard leaves after its last mark. UINT64_MAX: it is still a member. */
+uint64_t sim_archive_left_index(const struct lab *lab);
 
 #endif

@@ -17,7 +17,6 @@
 #include "archive/archiver_resume.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "replica/shard/shards.h"
 
 enum { BATCH_POINTS = 8, ROUNDS = 16, LAST_ROUNDS_MAX = 4, UPLOAD_MS = 1000, ROUND_MS = 4000 };
 
@@ -521,21 +520,6 @@ static bool awaits_mark(const struct archiving *self)
     return awaits;
 }
 
-/* A removed shard leaves after its last mark. */
-static uint64_t find_left_index(const struct lab *lab)
-{
-    struct shard_mark mark;
-    uint64_t index = lab->oracle.committed_count;
-    const struct replica *replica = lab->nodes[0].replica;
-    if (replica != NULL && shards_state(replica)->standing == SHARD_MEMBER) {
-        return UINT64_MAX;
-    }
-    while (index > 0 && !shard_mark_read(sim_archive_entry(lab, index), &mark)) {
-        index--;
-    }
-    return index;
-}
-
 /* Returns the suspended archiver. The given one continues as the standby that has taken over. */
 static struct archiving *suspend(struct archiving *self)
 {
@@ -585,7 +569,7 @@ void sim_archiver_run(struct sim_audit *audit)
     self->is_ending = run->keeps_all;
     for (uint32_t i = 0; i < run->labs_count; i++) {
         self->feeds[i].lab = run->labs[i];
-        self->feeds[i].left_index = i == 0 ? UINT64_MAX : find_left_index(run->labs[i]);
+        self->feeds[i].left_index = i == 0 ? UINT64_MAX : sim_archive_left_index(run->labs[i]);
     }
     audit->store.fails_one_in = self->has_faults ? 8 + draw_below(self, 40) : 0;
     run_rounds(self);

@@ -24,7 +24,7 @@
  * times its excess, for as long as it exists. Flushed and deleted keys stop counting at once. The
  * snapshot interval is capped at 1/16 of the limit, and log-memory-bytes at 1/32.
  *
- * Not covered: the table of keys doubles when it is full, which adds 8 bytes a key. An HTTP reply
+ * Not covered: the table of keys doubles when it is full, which adds 7 bytes a key. An HTTP reply
  * is limited before it is escaped as JSON, which can make it six times as long. A new member must
  * have enough memory for the existing data.
  */
