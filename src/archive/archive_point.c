@@ -10,7 +10,7 @@
 
 enum { KIND = ARCHIVE_POINTS_KIND };
 
-/* How far the keys that two archivers give one number can differ, unless a clock is wrong. */
+/* Two archivers' keys for one point number differ by at most this, if the clocks are right. */
 enum { RIVAL_MS = 2000 };
 
 const struct archive_part *archive_point_part(const struct archive_point *point, uint32_t number)
@@ -253,7 +253,7 @@ bool archive_sets_list(struct archive *archive, struct archive_sets *out)
     const uint32_t noted = kept.key != 0;
     archive_cursor_begin(&cursor, &tree, 0);
     while (archive_cursor_next(&cursor, &set)) {
-        /* The note hides the earlier sets only if a later one exists. */
+        /* The note is ignored if neither its set nor a later one exists. */
         if (set.key > kept.key || (set.key == kept.key && set.detail >= kept.detail)) {
             out->count = 0;
             kept.key = UINT64_MAX;

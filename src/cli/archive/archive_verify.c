@@ -63,7 +63,7 @@ struct verifying {
     /* Of one cluster. */
     struct archive_object oldest_set;
     bool is_expiring;      /* any of the objects before that set may remain */
-    bool is_kept;          /* retention has kept that set, so earlier objects are late uploads */
+    bool is_kept;          /* a note in kept/ names that set, so earlier objects have expired */
     int64_t newest_set_ms; /* the time of its point */
     struct checked_group *groups;
     uint32_t groups_count;
