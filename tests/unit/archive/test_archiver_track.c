@@ -93,6 +93,19 @@ UNIT_TEST(archiver_track, a_point_waits_for_every_shard_and_for_decisions)
     CU_ASSERT_EQUAL(advance(), 0);
 }
 
+UNIT_TEST(archiver_track, changes_before_a_skipped_mark_need_another)
+{
+    begin();
+    first->change_index = first->durable;
+    second->snapshots[0].key = 21; /* after the cut */
+    mark(first, 1, 2, 1000);
+    mark(second, 1, 2, 1000);
+    CU_ASSERT(advance() == 0 && track_needs_mark(first));
+    mark(first, 2, 3, 1500);
+    mark(second, 2, 3, 1500);
+    CU_ASSERT(advance() == 3 && advance() == 0 && !track_needs_mark(first));
+}
+
 UNIT_TEST(archiver_track, a_clock_may_have_been_set_in_log_that_was_not_scanned)
 {
     begin();
