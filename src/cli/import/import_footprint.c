@@ -14,8 +14,8 @@
 /* All figures are bytes, except the counts. Those of tables and trees are averages. */
 enum {
     /* A key: kv/keyspace/item.h. */
-    ITEM = 24,
-    ITEM_EXPIRY = 16,
+    ITEM = 16,
+    ITEM_EXPIRY = 12,
     ITEM_POINTER = 8,
     ITEM_INLINE_MAX = 192,
     KEY_IN_TABLE = 11,
