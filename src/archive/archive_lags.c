@@ -104,7 +104,8 @@ static void add_lags(struct archive_lags *lags, const struct archive_leg *leg,
     }
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         struct time_range *unpassed = &lags->shards[shard].unpassed;
-        if (!is_empty(*unpassed) && (punctual >> shard & 1) == 0) {
+        if ((!is_empty(*unpassed) || unpassed->to_ms > lags->stepped.from_ms) &&
+            (punctual >> shard & 1) == 0) {
             add_range(lags, UINT64_MAX, lags->stepped.from_ms, lags->stepped.to_ms);
         }
         unpassed->from_ms += leg->span_ms;
