@@ -342,14 +342,15 @@ $(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,sea
 	$(call link,)
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
              bare-http bare-majority delay-proxy disk_faults_preload.so disk_rate_preload.so)
-bench: bench-$(or $(PHASE),all)          ## benchmark against Redis and etcd (an hour); PHASE=quick runs a part
+WITH_BASELINE = BASELINE="$(or $(BASELINE),$$(tests/bench/valkey.sh build/valkey))" && export BASELINE &&
+bench: bench-$(or $(PHASE),all)          ## benchmark against Valkey or BASELINE=program, and etcd (an hour); PHASE=quick runs a part
 bench-all: $(BENCHED)
 	@deps/install.sh build ci bench
-	@tests/bench/run.py $(BUILD) build/bench
+	@$(WITH_BASELINE) tests/bench/run.py $(BUILD) build/bench
 # Run only the main benchmarks (about 3 minutes)
 bench-quick: $(BENCHED)
 	@deps/install.sh build ci bench
-	@tests/bench/run.py $(BUILD) build/bench --quick
+	@$(WITH_BASELINE) tests/bench/run.py $(BUILD) build/bench --quick
 .PHONY: bench-forwarding
 # Measure the plain port and transactions across shards (3 minutes)
 bench-forwarding: $(BUILD)/quorum $(BUILD)/bench

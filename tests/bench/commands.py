@@ -57,7 +57,7 @@ def figure_row(name: str, value: float, bars: tuple[float, float]) -> Row:
 def part_cost(ours: Server, redis: Server, only: str) -> Results:
     for server in (ours, redis):
         server.give(command_loads.cost_data())
-    ratios, cells = [], [["CPU time of a command", "Quorum, us", "Redis, us", "Ratio"]]
+    ratios, cells = [], [["CPU time of a command", "Quorum, us", servers.name_baseline("Redis, us"), "Ratio"]]
     for name, work in command_loads.COSTS.items():
         if re.search(only, name):
             runs = rounds.shuffled(3, {server: functools.partial(cost_us, server, *work) for server in (ours, redis)})

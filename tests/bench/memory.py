@@ -203,7 +203,7 @@ def summary(figures: list[Figure]) -> str:
                   for sizes in ranges]
         cells.append([kind, *(f"{max(some):.2f}" if some else "-" for some in ratios)])
     above = [str(figure) for figure in figures if figure.ratio() > RATIO_MAX]
-    return "\n".join(["used_memory as a ratio to redis-server, the highest of all shapes",
+    return "\n".join([f"used_memory as a ratio to {servers.baseline_name()}, the highest of all shapes",
                       *layout(cells), f"{len(above)} of {len(figures)} are above {RATIO_MAX}",
                       *above])
 

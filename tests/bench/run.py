@@ -119,7 +119,8 @@ class Bench:
     def write(self):
         facts = [f"Quorum bench, {time.strftime('%Y-%m-%d %H:%M')}, {os.cpu_count()} cores, "
                  f"{platform.system()} {platform.release()}, load average "
-                 f"{os.getloadavg()[0]:.1f}, {time.monotonic() - self.began:.0f} s"]
+                 f"{os.getloadavg()[0]:.1f}, {time.monotonic() - self.began:.0f} s",
+                 f"The baseline, which some columns call Redis, is {servers.baseline_name()}."]
         write_text(f"{self.out}/bench.txt", facts, self.rows, self.figures,
                    throughput.texts(self.compared) + self.profiles.texts() + self.texts)
         write_csv(f"{self.out}/bench.csv", self.rows, self.figures)

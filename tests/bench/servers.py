@@ -4,9 +4,11 @@ All listen on loopback, at ports that were free, with their data under one direc
 with the process that started it. Nothing is killed but what was started here.
 """
 import contextlib
+import functools
 import json
 import os
 import pathlib
+import re
 import shutil
 import socket
 import statistics
@@ -236,8 +238,30 @@ class Certificates:
         self.of_client = ("--tls", "--cacert", f"{directory}/ca.crt")
 
 
+def baseline_program() -> str:
+    """The server program in the environment variable BASELINE, or else redis-server."""
+    name = os.environ.get("BASELINE") or "redis-server"
+    path = shutil.which(name)
+    if path is None:
+        sys.exit(f"the baseline {name} is not a program; set BASELINE to a Redis or Valkey server")
+    return os.path.abspath(path)
+
+
+@functools.cache
+def baseline_name() -> str:
+    """A name such as "Valkey 9.1.2"."""
+    version = subprocess.run([baseline_program(), "--version"], capture_output=True, text=True, check=False).stdout
+    found = re.match(r"(\w+) server v=(\S+)", version)
+    return " ".join(found.groups()) if found else os.path.basename(baseline_program())
+
+
+def name_baseline(text: str) -> str:
+    """Puts the baseline's name in place of "Redis" in a label."""
+    return text.replace("Redis", baseline_name().split()[0])
+
+
 class Redis:
-    """redis-server; durable: every write is in its log, on disk, when it is answered."""
+    """The baseline; durable: every write is in its log, on disk, when it is answered."""
 
     def __init__(self, directory, is_durable, options=(), certificates=None):
         self.port = free_port()
@@ -246,7 +270,7 @@ class Redis:
             self.tls_port = free_port()
             options = (*options, "--tls-port", str(self.tls_port), *certificates.of_server)
         self.process = Process(directory, [
-            shutil.which("redis-server"), "--port", str(self.port), "--bind", "127.0.0.1",
+            baseline_program(), "--port", str(self.port), "--bind", "127.0.0.1",
             "--dir", directory, "--save", "", "--appendonly", "yes" if is_durable else "no",
             "--appendfsync", "always", *options])
         self.wait_served()
@@ -273,12 +297,12 @@ class Redis:
 class ReplicatedRedis:
     """A durable redis-server with two durable replicas. It answers a write without waiting for them."""
 
-    def __init__(self, directory: str) -> None:
+    def __init__(self, directory: str, options: Sequence[str] = ()) -> None:
         # With the default limit, a replica that lags is disconnected and no longer does its work.
         self.primary = Redis(f"{directory}/primary", True, (
-            "--repl-diskless-sync-delay", "0", "--client-output-buffer-limit", "replica 0 0 0"))
+            "--repl-diskless-sync-delay", "0", "--client-output-buffer-limit", "replica 0 0 0", *options))
         self.port = self.primary.port
-        self.replicas = [Redis(f"{directory}/replica-{i}", True, ("--replicaof", "127.0.0.1", str(self.port)))
+        self.replicas = [Redis(f"{directory}/replica-{i}", True, ("--replicaof", "127.0.0.1", str(self.port), *options))
                          for i in range(2)]
         self.wait_replicated()
 

@@ -4,12 +4,10 @@
     tests/bench/steady.py BUILD [--rounds N] [--seconds S] [--chart FILE]
 
 A paced client sends a batch of SETs every millisecond on one connection, and counts latency from
-the intended time. The bare disk is three processes that append and flush the same bytes at the same
-pace, of which the second to finish counts. Some virtual machines pause in proportion to the memory
-that is in use, so the bare disk is also measured beside as much busy memory as the nodes hold.
+the intended time. Some virtual machines pause in proportion to the memory that is in use. So the
+baseline is also measured calm: with the same data, but without rewrites of its log.
 """
 import argparse
-import multiprocessing
 import os
 import random
 import select
@@ -26,12 +24,12 @@ from report import Results, Row, layout, write_bars
 
 KEYS, FEW_KEYS, VALUE_BYTES = 1000000, 10000, 200
 BATCH, PERIOD_S = 20, 0.001
-NODE_BYTES = 250 << 20
 OK_BYTES = len(b"+OK\r\n")
 NO_SNAPSHOTS = ("--snapshot-log-bytes=1024gb", "--snapshot-entries=4294967295")
 PERCENTILES = {"p50": 0.5, "p90": 0.9, "p99": 0.99, "p99.9": 0.999}
 QUORUM, UNSAVED, SMALL = "Three nodes", "Three nodes without snapshots", "Three nodes with 10,000 keys"
-REDIS, DISK, CROWDED = "Redis with two replicas", "Bare disk", "Bare disk beside 750 MB in use"
+REDIS, CALM = "Redis with two replicas", "Calm Redis with two replicas"
+NO_REWRITES = ("--auto-aof-rewrite-percentage", "0")
 
 Figures = dict[str, float]
 
@@ -66,28 +64,6 @@ def send_paced(port: int, keys: int, count: int) -> list[float]:
     return took
 
 
-def append_paced(directory: str, began: float, count: int, memory_bytes: int) -> list[float]:
-    """Batches that are due share a flush. Each SET touches a random place of the memory."""
-    batch, memory = os.urandom(BATCH * (VALUE_BYTES + 30)), bytearray(b"m") * memory_bytes
-    took: list[float] = []
-    with tempfile.TemporaryFile(buffering=0, dir=directory) as file:
-        while len(took) < count:
-            time.sleep(max(0, began + len(took) * PERIOD_S - time.monotonic()))
-            due = range(len(took), min(count, int((time.monotonic() - began) / PERIOD_S) + 1))
-            file.write(batch * len(due))
-            os.fdatasync(file.fileno())
-            took += [time.monotonic() - began - i * PERIOD_S for i in due]
-            for _ in range(BATCH if memory else 0):
-                memory[int(random.random() * memory_bytes)] = 0
-    return took
-
-
-def on_disk(directory: str, count: int, memory_bytes: int) -> Figures:
-    with multiprocessing.Pool(3) as pool:
-        runs = pool.starmap(append_paced, [(directory, time.monotonic() + 3, count, memory_bytes)] * 3)
-    return percentiles([statistics.median(batch) for batch in zip(*runs)])
-
-
 def on_server(port: int, keys: int, count: int) -> Figures:
     loads.sets(port, 2 * keys, VALUE_BYTES, keys)
     time.sleep(5)
@@ -108,29 +84,30 @@ def measures(build: str, directory: str, count: int) -> dict[str, Callable[[], F
             finally:
                 quorum.kill()
 
-    def on_redis() -> Figures:
+    def on_redis(options: Sequence[str] = ()) -> Figures:
         with tempfile.TemporaryDirectory(dir=directory, ignore_cleanup_errors=True) as place:
-            redis = servers.ReplicatedRedis(place)
+            redis = servers.ReplicatedRedis(place, options)
             try:
                 return on_server(redis.port, KEYS, count)
             finally:
                 redis.kill()
 
     return {QUORUM: lambda: on_quorum(KEYS), UNSAVED: lambda: on_quorum(KEYS, NO_SNAPSHOTS),
-            SMALL: lambda: on_quorum(FEW_KEYS), REDIS: on_redis,
-            DISK: lambda: on_disk(directory, count, 0), CROWDED: lambda: on_disk(directory, count, NODE_BYTES)}
+            SMALL: lambda: on_quorum(FEW_KEYS), REDIS: on_redis, CALM: lambda: on_redis(NO_REWRITES)}
 
 
 def run(build: str, directory: str, chart: str, round_count: int = 3, seconds: int = 30) -> Results:
     runs = rounds.shuffled(round_count, measures(build, directory, int(seconds / PERIOD_S)))
     rows = []
-    for name, figure, baseline, bars in (("p99 at 20,000 SETs/s, to the bare disk", "p99", DISK, (4, 2)),
+    for name, figure, baseline, bars in (("p99 at 20,000 SETs/s, to the calm baseline", "p99", CALM, (1, 0.8)),
+                                         ("sustained SETs, to the calm baseline", "rate", CALM, (1, 1.45)),
                                          ("p99 at 20,000 SETs/s, to no snapshots", "p99", UNSAVED, (1.4, 1.1)),
                                          ("sustained SETs, to no snapshots", "rate", UNSAVED, (0.85, 0.95))):
         rows.append(Row(name, "ms" if figure == "p99" else "/s", "other", *bars, is_cost=figure == "p99"))
         for column, server in (("quorum", QUORUM), ("other", baseline)):
             rows[-1].values[column] = [result[figure] for result in runs[server]]
-    medians = {server: {name: statistics.median(result[name] for result in results) for name in results[0]}
+    medians = {servers.name_baseline(server):
+               {name: statistics.median(result[name] for result in results) for name in results[0]}
                for server, results in runs.items()}
     write_bars(chart, "Latency at 20,000 SETs a second, in milliseconds (logarithmic scale)",
                {server: {name: found[name] for name in ("p50", "p99")} for server, found in medians.items()}, 0.1)

@@ -3,6 +3,7 @@ from typing import Mapping, NamedTuple
 
 import loads
 from report import Row, layout, number, write_bars
+from servers import name_baseline
 
 # The heading, the column that is measured, and the column that it is divided by.
 RATIOS = (("Three nodes to Redis", "quorum", "redis b"),
@@ -73,14 +74,14 @@ def texts(rows: Mapping[Work, Row]) -> list[str]:
             cells.append((work.load(), str(work.connections), number(round(row.median("redis b"), -2), row.unit),
                           *("" if ratio is None else f"{ratio:.2f}" for ratio in ratios)))
     heads = ("Load", "Clients", "Redis, requests/s", *(head for head, _, _ in RATIOS))
-    return ["\n".join(layout([heads, *cells]))] if cells else []
+    return ["\n".join(layout([tuple(map(name_baseline, heads)), *cells]))] if cells else []
 
 
 def write_chart(path: str, rows: Mapping[Work, Row]) -> None:
     """Writes the chart of docs/benchmarks.md, if its loads were measured."""
-    columns = {"One node": "one node", "Three nodes": "quorum", "Redis with two replicas": "redis c"}
+    columns = {"One node": "one node", "Three nodes": "quorum", name_baseline("Redis with two replicas"): "redis c"}
     groups = {work.load(): {name: row.ratio(column) for name, column in columns.items()}
               for work, row in rows.items()
               if work.connections == 50 and row.values["one node"] and work in RESP_WORKS + DATASET_WORKS}
     if groups:
-        write_bars(path, "Requests a second from 50 clients, as a multiple of one durable Redis", groups)
+        write_bars(path, name_baseline("Requests a second from 50 clients, as a multiple of one durable Redis"), groups)

@@ -11,12 +11,17 @@ debian_sources() {
         'Created-By: Packages' | sed -n 's/^Debian //p' | sort -u
 }
 
+# The repository of this machine's own release.
+debian_mirror() {
+    debian_sources | awk -v name="$(. /etc/os-release && echo "$VERSION_CODENAME")" \
+        '$2 == name && $3 == "main" && !found++ { print $1 }'
+}
+
 make_debian_image() { # name, and a codename unless it is this machine's
     local own codename mirror root
     own=$(. /etc/os-release && echo "$VERSION_CODENAME")
     codename=${2:-$own}
-    mirror=$(debian_sources | awk -v name="$own" '$2 == name && $3 == "main" { print $1 }' |
-        head -n 1)
+    mirror=$(debian_mirror)
     [ -n "$mirror" ] || {
         echo "there is no package source for $codename on this machine"
         return 1
