@@ -284,7 +284,8 @@ bool health_if_member_missing(struct health_check *check)
     if (are_all_empty) {
         check->remedy =
             "the voters have no data; if these nodes are a standby that has it, " FAIL_OVER
-            "; to start empty, run all nodes without data, including the standby";
+            "; to start empty, run install.sh --set-aside SHARD on the voters and the standby, and "
+            "then install.sh on each";
     } else if (precedes_voter) { /* A deployment lists its standby last. */
         PUT(2, "%s", check->remedy);
         check->remedy =

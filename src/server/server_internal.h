@@ -69,7 +69,7 @@ struct server_founding {
 
 /* An expected member that has an address, and is not in peers. */
 struct server_standby {
-    char name[LIMIT_NODE_NAME_BYTES + LIMIT_ADDRESS_BYTES]; /* followed by peer.address */
+    char name[LIMIT_NODE_NAME_BYTES + LIMIT_ADDRESS_BYTES]; /* the ID, a NUL and the address */
     struct peer_net_peer peer;
 };
 

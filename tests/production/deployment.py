@@ -53,7 +53,7 @@ class Operator:
         if hosts:
             script = script.replace(" ".join(HOSTS), hosts)
         # A machine that has just started may still be catching up.
-        return self.run(script.replace("quorumctl doctor", f"for _ in $(seq 60); do {self.doctor} && break; sleep 1; done; {self.doctor}"))
+        return self.run(script.replace("quorumctl doctor", f"for try in $(seq 60); do {self.doctor} && break; [ $try != 60 ] || exit; sleep 1; done"))
 
     def change(self, task: str) -> None:
         """Applies a command of the page's table."""

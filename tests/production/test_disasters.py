@@ -110,3 +110,34 @@ def test_failover_and_back(operator):
     assert operator.run(f"{AS_APP} -h 10.0.0.1 MGET kept count").split() == ["2", replies[-1]]
     archivers = [host for host in FIRST + STANDBY if machines.run(host, "systemctl is-active quorum-archive || true") == "active\n"]
     assert archivers == (FIRST + STANDBY)[:2]
+
+
+@pytest.mark.one_topology(1, reason="the test adds a shard")
+def test_new_shard_and_empty_start_with_a_standby(operator):
+    machines, standby = operator.machines, STANDBY[0]
+    installer = "sudo /etc/quorum-deployment/install.sh"
+    operator.replacements[" ".join(STANDBY)] = standby
+    install(operator, HOSTS, [standby])
+    operator.apply(steps(operator, "standby", "Set it up"))
+    operator.change("Add a shard on the same machines")
+    operator.shards, operator.replacements["shards 1"] = 2, "shards 2"
+
+    states = machines.run(standby, f"{installer} --set-aside 1; systemctl is-active quorum@0 quorum@1 || true")
+    assert states.split()[-2:] == ["active", "inactive"] and "/1/replaced-" in states
+    machines.run(standby, installer)
+    await_voters(operator, HOSTS)
+    operator.expect_data(standby)
+
+    for is_standby_lost in (False, True):
+        for host in HOSTS:
+            machines.run(host, f"{installer} --set-aside")
+        for host in HOSTS:
+            machines.run(host, installer)
+        operator.eventually("quorumctl doctor | grep 'the voters have no data.*--set-aside SHARD on the voters'")
+        if is_standby_lost:
+            machines.destroy(standby)
+            operator.run(f"quorumctl init remove-machine {standby}")
+            operator.replacements[" ".join(STANDBY)] = ""
+        operator.run(steps(operator, "standby", "Start empty"))
+        await_voters(operator, HOSTS)
+        assert operator.run(f"{AS_APP} -h 10.0.0.2 MSETNX hello world a 1 b 2 c 3") == "1\n"
