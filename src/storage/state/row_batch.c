@@ -2,15 +2,21 @@
 #include "storage/state/row_batch.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
 enum { CAPACITY_MIN = 256, SIGN_BYTES = 8 };
 
 /* Rows that are fetched into the cache before they are read. */
-enum { AHEAD = 8 };
+enum { AHEAD = 8, AHEAD_BYTES = 512, CACHE_LINE_BYTES = 64 };
+
+/* The radix sort leaves few rows to an insertion sort, and to qsort what is too deep for the stack.
+ */
+enum { BUCKETS = 256, FEW_ROWS = 24, DEPTH_MAX = 16 };
 
 void row_batch_deinit(struct row_batch *batch)
 {
@@ -40,15 +46,17 @@ void row_batch_add(struct row_batch *batch, struct slice rows)
 }
 
 /* How many bytes all keys have in common at their beginning. */
-static uint32_t common_bytes(const struct row_batch *batch)
+static uint32_t common_bytes(const struct row_place *places, size_t count)
 {
-    const struct row_place *first = &batch->places[0];
-    uint32_t common = first->key_bytes;
-    for (size_t i = 1; i < batch->count && common > 0; i++) {
-        const struct row_place *place = &batch->places[i];
-        common = place->key_bytes < common ? place->key_bytes : common;
-        for (uint32_t at = 0; at < common; at++) {
-            common = place->key[at] == first->key[at] ? common : at;
+    uint32_t common = places[0].key_bytes;
+    for (size_t i = 1; i < count && common > 0; i++) {
+        mem_prefetch(places[min_u64(i + AHEAD, count - 1)].key);
+        common = places[i].key_bytes < common ? places[i].key_bytes : common;
+        if (memcmp(places[i].key, places[0].key, common) != 0) {
+            common = 0;
+            while (places[i].key[common] == places[0].key[common]) {
+                common++;
+            }
         }
     }
     return common;
@@ -70,9 +78,6 @@ static int compare(const void *a, const void *b)
 {
     const struct row_place *left = a;
     const struct row_place *right = b;
-    if (left->slot != right->slot) {
-        return left->slot < right->slot ? -1 : 1;
-    }
     if (left->sign != right->sign) {
         return left->sign < right->sign ? -1 : 1;
     }
@@ -80,15 +85,87 @@ static int compare(const void *a, const void *b)
                          slice_of(right->key, right->key_bytes));
 }
 
+static void sort_few(struct row_place *places, size_t count)
+{
+    for (size_t i = 1; i < count; i++) {
+        const struct row_place place = places[i];
+        size_t at = i;
+        for (; at > 0 && compare(&place, &places[at - 1]) < 0; at--) {
+            places[at] = places[at - 1];
+        }
+        places[at] = place;
+    }
+}
+
+static uint64_t differing_bits(const struct row_place *places, size_t count)
+{
+    uint64_t bits = 0;
+    for (size_t i = 1; i < count; i++) {
+        bits |= places[i].sign ^ places[0].sign;
+    }
+    return bits;
+}
+
+/* Orders the places by eight bits of their signs, and reports where each bucket ends. */
+static void distribute(struct row_place *places, size_t count, int shift, size_t ends[BUCKETS])
+{
+    size_t next[BUCKETS];
+    memset(ends, 0, sizeof(next));
+    for (size_t i = 0; i < count; i++) {
+        ends[(places[i].sign >> shift) % BUCKETS]++;
+    }
+    for (size_t bucket = 0; bucket < BUCKETS; bucket++) {
+        next[bucket] = bucket == 0 ? 0 : ends[bucket - 1];
+        ends[bucket] += next[bucket];
+    }
+    for (size_t bucket = 0; bucket < BUCKETS; bucket++) {
+        while (next[bucket] < ends[bucket]) {
+            /* Each swap settles one place, and does not wait for the result of the previous one. */
+            for (size_t i = next[bucket]; i < ends[bucket]; i++) {
+                const struct row_place place = places[i];
+                const size_t to = next[(place.sign >> shift) % BUCKETS]++;
+                places[i] = places[to];
+                places[to] = place;
+            }
+        }
+    }
+}
+
+/* A radix sort in place. Rows whose signs are equal get new ones from where their keys differ. */
+static void sort(struct row_place *places, size_t count, int depth)
+{
+    if (count <= FEW_ROWS) {
+        sort_few(places, count);
+        return;
+    }
+    uint64_t bits = differing_bits(places, count);
+    if (bits == 0) {
+        const uint32_t common = common_bytes(places, count);
+        for (size_t i = 0; i < count; i++) {
+            mem_prefetch(places[min_u64(i + AHEAD, count - 1)].key + common);
+            places[i].sign = sign_of(&places[i], common);
+        }
+        bits = differing_bits(places, count);
+    }
+    if (bits == 0 || depth == DEPTH_MAX) {
+        qsort(places, count, sizeof(*places), compare);
+        return;
+    }
+    size_t ends[BUCKETS];
+    distribute(places, count, bits < BUCKETS ? 0 : 56 - __builtin_clzll(bits), ends);
+    for (size_t bucket = 0, begin = 0; begin < count; begin = ends[bucket++]) {
+        if (ends[bucket] - begin > 1) {
+            sort(places + begin, ends[bucket] - begin, depth + 1);
+        }
+    }
+}
+
 void row_batch_sort(struct row_batch *batch)
 {
-    if (batch->count > 0) {
-        uint32_t common = common_bytes(batch);
-        for (size_t i = 0; i < batch->count; i++) {
-            batch->places[i].sign = sign_of(&batch->places[i], common);
-        }
-        qsort(batch->places, batch->count, sizeof(*batch->places), compare);
+    for (size_t i = 0; i < batch->count; i++) {
+        batch->places[i].sign = batch->places[i].slot;
     }
+    sort(batch->places, batch->count, 0);
 }
 
 struct state_row row_batch_at(const struct row_batch *batch, size_t position)
@@ -96,7 +173,13 @@ struct state_row row_batch_at(const struct row_batch *batch, size_t position)
     ASSERT(position < batch->count);
     const struct row_place *place = &batch->places[position];
     if (position + AHEAD < batch->count) {
-        mem_prefetch(batch->places[position + AHEAD].key);
+        const struct row_place *later = place + AHEAD;
+        const uint8_t *begin = later->key - later->key_at;
+        const size_t bytes = min_u64(later->row_bytes, AHEAD_BYTES);
+        for (size_t at = 0; at < bytes; at += CACHE_LINE_BYTES) {
+            mem_prefetch(begin + at);
+        }
+        mem_prefetch(begin + bytes - 1);
     }
     struct bytes_reader reader =
         bytes_reader_of(slice_of(place->key - place->key_at, place->row_bytes));

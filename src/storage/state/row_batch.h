@@ -17,7 +17,7 @@ struct row_place {
     uint32_t slot;
     uint32_t row_bytes;
     uint32_t key_at; /* in the row */
-    uint64_t sign;   /* while sorting: the bytes behind what all keys begin with */
+    uint64_t sign;   /* while sorting: first the slot, then eight bytes of the key */
 };
 
 struct row_batch {

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/logger.h"
+#include "base/mem.h"
 #include "storage/file/data_dir.h"
 #include "storage/sqlite/direct_vfs.h"
 #include "storage/sqlite/gentle_vfs.h"
@@ -397,6 +398,8 @@ void state_db_close(struct state_db *db, bool is_clean)
 {
     (void)sqlite3_finalize(db->put);
     (void)sqlite3_finalize(db->put_part);
+    (void)sqlite3_finalize(db->put_queue);
+    mem_free(db->queue);
     sqlite_file_close(&db->file, is_clean);
     buf_deinit(&db->chunk);
     buf_deinit(&db->replica_state);

@@ -73,7 +73,9 @@ struct state_db {
     sqlite3_stmt *put_part; /* or chunk */
     struct buf chunk;       /* the last one, which is not full */
     uint64_t packed_bytes;
-    uint64_t needed_index; /* for state_db_finish */
+    struct state_db_queue *queue; /* short rows that wait to be inserted together, or NULL */
+    sqlite3_stmt *put_queue;      /* NULL until the queue is full for the first time */
+    uint64_t needed_index;        /* for state_db_finish */
     struct state_meta meta;
     struct buf replica_state; /* what meta.replica_state borrows */
     struct state_db_totals totals;
@@ -181,6 +183,7 @@ bool state_meta_has_slot(const struct state_meta *meta, uint32_t slot);
  * A new file at path, in the place of one that may be there: create, rows, finish, which flushes
  * it. Rows are of different keys, and quickest in the order of row_batch.h. None counts before
  * finish has returned, and what failed is removed by the caller. bytes_expected of rows: about.
+ * A later call may report the failure to write a row.
  */
 MUST_CHECK enum result state_db_create(struct state_db *db, const char *path,
                                        const struct state_store_options *owner,

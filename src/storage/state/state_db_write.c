@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/mem.h"
 #include "storage/file/worker.h"
 #include "storage/sqlite/gentle_vfs.h"
 #include "storage/state/state_db.h"
@@ -28,6 +29,23 @@ enum {
 
 /* The longest value that a packed file keeps in its row. A string of that size is never cold. */
 enum { UNPACKED_VALUE_BYTES = 192 };
+
+/* SQLite searches the table for the first row of a statement, and appends the others after it. */
+enum { QUEUE_ROWS = 32, QUEUE_BYTES = 32 * 1024 };
+
+struct record {
+    struct state_row row;
+    uint64_t checksum;
+    uint64_t start; /* of a cut value in a packed file */
+    bool is_cut;    /* only the size of row.value is used */
+};
+
+struct state_db_queue {
+    struct record records[QUEUE_ROWS];
+    int count;
+    size_t used_bytes;
+    uint8_t bytes[QUEUE_BYTES]; /* the keys and values of the records */
+};
 
 uint64_t state_db_row_checksum(const struct state_row *row)
 {
@@ -77,6 +95,7 @@ static enum result prepare(struct state_db *db)
                                  "INSERT INTO chunks VALUES (?1, ?2)"}};
     sqlite3_stmt *statements[2] = {NULL, NULL};
     enum result result = sqlite_file_prepare(&db->file, sql[db->layout], 2, statements);
+    db->queue = mem_alloc_zeroed(1, sizeof(*db->queue));
     db->put = statements[0];
     db->put_part = statements[1];
     return result;
@@ -138,30 +157,105 @@ static enum result add_parts(struct state_db *db, const struct state_row *row)
     return result;
 }
 
+static enum result insert(struct state_db *db, sqlite3_stmt *put, const struct record *records,
+                          int count)
+{
+    const int columns = sqlite3_bind_parameter_count(put) / count;
+    int code = sqlite3_clear_bindings(put); /* a column that is not bound is NULL */
+    ASSERT(code == SQLITE_OK);
+    for (int i = 0; i < count; i++) {
+        const struct state_row *row = &records[i].row;
+        const int at = i * columns;
+        sqlite_file_bind_number(put, at + 1, row->slot);
+        sqlite_file_bind_bytes(put, at + 2, row->key);
+        sqlite_file_bind_number(put, at + 3, (uint64_t)row->type);
+        sqlite_file_bind_number(put, at + 4, (uint64_t)row->expiry_ms);
+        sqlite_file_bind_number(put, at + 5, row->modified_index);
+        sqlite_file_bind_number(put, at + 6, records[i].checksum);
+        if (!records[i].is_cut) {
+            sqlite_file_bind_bytes(put, at + 7, row->value);
+        } else if (db->layout == STATE_LAYOUT_PACKED) {
+            sqlite_file_bind_number(put, at + 8, records[i].start);
+            sqlite_file_bind_number(put, at + 9, row->value.size);
+        }
+    }
+    return sqlite_file_step(&db->file, put, "write a row to");
+}
+
+/* With OR FAIL, SQLite keeps no journal for the statement. */
+static enum result prepare_put_queue(struct state_db *db)
+{
+    struct buf text;
+    buf_init(&text);
+    for (int i = 0; i < QUEUE_ROWS; i++) {
+        buf_append_format(&text, "%s(?,?,?,?,?,?,?%s)",
+                          i == 0 ? "INSERT OR FAIL INTO rows VALUES " : ",",
+                          db->layout == STATE_LAYOUT_PACKED ? ",?,?" : "");
+    }
+    buf_append_byte(&text, 0);
+    const char *sql = (const char *)buf_slice(&text).bytes;
+    const enum result result = sqlite_file_prepare(&db->file, &sql, 1, &db->put_queue);
+    buf_deinit(&text);
+    return result;
+}
+
+static enum result flush_queue(struct state_db *db)
+{
+    struct state_db_queue *queue = db->queue;
+    enum result result = RESULT_OK;
+    if (queue == NULL) {
+        return RESULT_OK;
+    }
+    if (queue->count == QUEUE_ROWS) {
+        result = db->put_queue == NULL ? prepare_put_queue(db) : RESULT_OK;
+        result =
+            result == RESULT_OK ? insert(db, db->put_queue, queue->records, QUEUE_ROWS) : result;
+    } else {
+        for (int i = 0; i < queue->count && result == RESULT_OK; i++) {
+            result = insert(db, db->put, &queue->records[i], 1);
+        }
+    }
+    queue->count = 0;
+    queue->used_bytes = 0;
+    return result;
+}
+
+static struct slice copy_to_queue(struct state_db_queue *queue, struct slice bytes)
+{
+    uint8_t *copy = queue->bytes + queue->used_bytes;
+    if (bytes.size > 0) {
+        memcpy(copy, bytes.bytes, bytes.size);
+    }
+    queue->used_bytes += bytes.size;
+    return slice_of(copy, bytes.size);
+}
+
+static enum result add_record(struct state_db *db, struct record record)
+{
+    struct state_db_queue *queue = db->queue;
+    const size_t bytes = record.row.key.size + (record.is_cut ? 0 : record.row.value.size);
+    if (queue == NULL || bytes > QUEUE_BYTES / QUEUE_ROWS) {
+        const enum result result = flush_queue(db);
+        return result == RESULT_OK ? insert(db, db->put, &record, 1) : result;
+    }
+    record.row.key = copy_to_queue(queue, record.row.key);
+    if (!record.is_cut) {
+        record.row.value = copy_to_queue(queue, record.row.value);
+    }
+    queue->records[queue->count++] = record;
+    return queue->count == QUEUE_ROWS ? flush_queue(db) : RESULT_OK;
+}
+
 enum result state_db_add_row(struct state_db *db, const struct state_row *row)
 {
     uint64_t checksum = state_db_row_checksum(row);
     bool is_packed = db->layout == STATE_LAYOUT_PACKED;
     bool is_cut =
         row->value.size > (is_packed ? UNPACKED_VALUE_BYTES : part_bytes_for(db, row->key.size));
-    int code = sqlite3_clear_bindings(db->put); /* a column that is not bound is NULL */
-    ASSERT(code == SQLITE_OK);
-    sqlite_file_bind_number(db->put, 1, row->slot);
-    sqlite_file_bind_bytes(db->put, 2, row->key);
-    sqlite_file_bind_number(db->put, 3, (uint64_t)row->type);
-    sqlite_file_bind_number(db->put, 4, (uint64_t)row->expiry_ms);
-    sqlite_file_bind_number(db->put, 5, row->modified_index);
-    sqlite_file_bind_number(db->put, 6, checksum);
-    if (!is_cut) {
-        sqlite_file_bind_bytes(db->put, 7, row->value);
-    } else if (is_packed) {
-        sqlite_file_bind_number(db->put, 8, db->packed_bytes);
-        sqlite_file_bind_number(db->put, 9, row->value.size);
-    }
     worker_note_written(row->key.size + row->value.size);
     db->totals.rows_count++;
     db->totals.rows_sum += checksum;
-    enum result result = sqlite_file_step(&db->file, db->put, "write a row to");
+    enum result result = add_record(db, (struct record){*row, checksum, db->packed_bytes, is_cut});
     if (result != RESULT_OK || !is_cut) {
         return result;
     }
@@ -173,7 +267,10 @@ enum result state_db_add_row(struct state_db *db, const struct state_row *row)
 enum result state_db_finish(struct state_db *db, const struct state_meta *meta,
                             const uint64_t *built_on)
 {
-    enum result result = state_chunks_flush(db);
+    enum result result = flush_queue(db);
+    if (result == RESULT_OK) {
+        result = state_chunks_flush(db);
+    }
     if (result == RESULT_OK) {
         result = state_db_put_meta(db, meta);
     }

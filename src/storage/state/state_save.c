@@ -74,7 +74,7 @@ void state_save_put(struct state_save *save, struct slice rows)
 bool state_save_is_full(const struct state_save *save)
 {
     enum { MEMORY_DIVISOR = 48 };
-    /* Sorting copies the places, which take more memory than small rows do. */
+    /* Sorting may copy the places, which take more memory than small rows do. */
     uint64_t bytes = save->rows_bytes + 2 * save->rows.count * sizeof(struct row_place);
     uint64_t share_bytes = save->options->memory_bytes / MEMORY_DIVISOR;
     return save->rows_bytes >= SAVE_GATHERED_BYTES_MAX ||

@@ -64,3 +64,29 @@ UNIT_TEST(row_batch, gives_every_row_in_order)
     buf_deinit(&rows[0]);
     buf_deinit(&rows[1]);
 }
+
+/* Keys of zeros differ only in their length. A final 1 makes each level of the sort split off few.
+ */
+UNIT_TEST(row_batch, sorts_keys_that_differ_only_at_their_end)
+{
+    enum { KEYS = 401 };
+    for (uint8_t last = 0; last < 2; last++) {
+        struct row_batch batch = {.count = 0};
+        struct buf rows = {0};
+        for (size_t i = 0; i < KEYS; i++) {
+            uint8_t key[KEYS] = {0};
+            const size_t zeros = i * 97 % KEYS;
+            key[zeros] = last;
+            const struct state_row row = {.type = STATE_ROW_REMOVED,
+                                          .key = slice_of(key, zeros + 1)};
+            state_row_encode(&row, &rows);
+        }
+        row_batch_add(&batch, buf_slice(&rows));
+        row_batch_sort(&batch);
+        for (size_t i = 0; i < KEYS; i++) {
+            CU_ASSERT_EQUAL(row_batch_at(&batch, i).key.size, last == 0 ? i + 1 : KEYS - i);
+        }
+        row_batch_deinit(&batch);
+        buf_deinit(&rows);
+    }
+}
