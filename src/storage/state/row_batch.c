@@ -12,7 +12,7 @@
 enum { CAPACITY_MIN = 256, SIGN_BYTES = 8 };
 
 /* Rows that are fetched into the cache before they are read. */
-enum { AHEAD = 8, AHEAD_BYTES = 512, CACHE_LINE_BYTES = 64 };
+enum { AHEAD = 16, AHEAD_BYTES = 384, CACHE_LINE_BYTES = 64 };
 
 /* The radix sort leaves few rows to an insertion sort, and to qsort what is too deep for the stack.
  */
@@ -168,18 +168,24 @@ void row_batch_sort(struct row_batch *batch)
     sort(batch->places, batch->count, 0);
 }
 
+/* A prefetch waits for the translation of its address. Those of several rows wait together. */
+static void prefetch_rows(const struct row_batch *batch, size_t from)
+{
+    const size_t end = min_u64(from + AHEAD, batch->count);
+    for (size_t at = 0; at < AHEAD_BYTES; at += CACHE_LINE_BYTES) {
+        for (size_t i = from; i < end; i++) {
+            const struct row_place *place = &batch->places[i];
+            mem_prefetch(place->key - place->key_at + min_u64(at, place->row_bytes - 1));
+        }
+    }
+}
+
 struct state_row row_batch_at(const struct row_batch *batch, size_t position)
 {
     ASSERT(position < batch->count);
     const struct row_place *place = &batch->places[position];
-    if (position + AHEAD < batch->count) {
-        const struct row_place *later = place + AHEAD;
-        const uint8_t *begin = later->key - later->key_at;
-        const size_t bytes = min_u64(later->row_bytes, AHEAD_BYTES);
-        for (size_t at = 0; at < bytes; at += CACHE_LINE_BYTES) {
-            mem_prefetch(begin + at);
-        }
-        mem_prefetch(begin + bytes - 1);
+    if (position % AHEAD == 0) {
+        prefetch_rows(batch, position + AHEAD);
     }
     struct bytes_reader reader =
         bytes_reader_of(slice_of(place->key - place->key_at, place->row_bytes));
