@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/murmur.h"
+#include "command/string/bit_kernel.h"
 
 enum {
     INDEX_BITS = 14,             /* of the hash choose the register */
@@ -189,6 +190,18 @@ enum result hyperloglog_make_dense(struct buf *buf)
     return RESULT_OK;
 }
 
+void hyperloglog_set_dense(struct buf *buf, const uint8_t registers[HYPERLOGLOG_REGISTERS])
+{
+    ASSERT(hyperloglog_is_dense(buf_slice(buf)));
+    uint8_t *out = bytes_of(buf) + HEADER_BYTES;
+    for (const uint8_t *four = registers; four < registers + HYPERLOGLOG_REGISTERS; four += 4) {
+        uint32_t bits = (uint32_t)(four[0] | four[1] << 6 | four[2] << 12 | four[3] << 18);
+        *out++ = (uint8_t)bits;
+        *out++ = (uint8_t)(bits >> 8);
+        *out++ = (uint8_t)(bits >> 16);
+    }
+}
+
 /* ---- Sparse ---- */
 
 /* Puts bytes in the place of old_size bytes at an offset. */
@@ -338,9 +351,7 @@ enum result hyperloglog_merge(struct slice bytes, uint8_t registers[HYPERLOGLOG_
 {
     uint32_t index = 0;
     if (hyperloglog_is_dense(bytes)) {
-        for (; index < HYPERLOGLOG_REGISTERS; index++) {
-            raise_to(&registers[index], dense_get(bytes.bytes + HEADER_BYTES, index));
-        }
+        bit_kernels_fastest()->merge(registers, bytes.bytes + HEADER_BYTES, HYPERLOGLOG_REGISTERS);
         return RESULT_OK;
     }
     struct slice rest = hyperloglog_runs(bytes);
@@ -399,9 +410,7 @@ uint64_t hyperloglog_estimate(const uint8_t registers[HYPERLOGLOG_REGISTERS])
     const double half_by_ln2 = 0.721347520444481703680;
     const double count = HYPERLOGLOG_REGISTERS;
     uint32_t with_value[VALUES] = {0};
-    for (uint32_t i = 0; i < HYPERLOGLOG_REGISTERS; i++) {
-        with_value[registers[i] & (VALUES - 1)]++;
-    }
+    bit_kernels_fastest()->tally(registers, HYPERLOGLOG_REGISTERS, with_value);
     double sum = count * tau((count - with_value[RANK_BITS + 1]) / count);
     for (uint32_t value = RANK_BITS; value >= 1; value--) {
         sum = (sum + with_value[value]) * 0.5;

@@ -62,6 +62,9 @@ MUST_CHECK enum result hyperloglog_raise(struct buf *buf, uint32_t index, uint8_
 /* Makes it dense if it is not. On RESULT_CORRUPT nothing is changed. */
 MUST_CHECK enum result hyperloglog_make_dense(struct buf *buf);
 
+/* Replaces all registers of a dense one, and leaves its header as it is. */
+void hyperloglog_set_dense(struct buf *buf, const uint8_t registers[HYPERLOGLOG_REGISTERS]);
+
 /* Raises registers, one a byte, to those of this one. */
 MUST_CHECK enum result hyperloglog_merge(struct slice bytes,
                                          uint8_t registers[HYPERLOGLOG_REGISTERS]);

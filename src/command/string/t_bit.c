@@ -6,6 +6,7 @@
 #include "command/command_handlers.h"
 #include "command/later_commands.h"
 #include "command/meter.h"
+#include "command/string/bit_kernel.h"
 #include "command/string/bit_support.h"
 
 bool command_read_bit_offset(struct command_context *context, struct slice text, uint32_t bits,
@@ -140,37 +141,16 @@ static bool read_range(struct command_context *context, uint32_t argument, uint6
     return true;
 }
 
-enum { BLOCK_WORDS = 16, BLOCK_BITS = BLOCK_WORDS * 64 };
-
-/* Counts the bits of each byte in parallel, which compilers do with vector instructions. Without a
- * flag for the processor, __builtin_popcountll is a call. */
-static uint64_t count_block(const uint8_t *bytes)
-{
-    uint64_t sums = 0;
-    for (size_t i = 0; i < BLOCK_WORDS; i++) {
-        uint64_t word;
-        memcpy(&word, bytes + i * sizeof(word), sizeof(word));
-        word -= word >> 1 & UINT64_C(0x5555555555555555);
-        word = (word & UINT64_C(0x3333333333333333)) + (word >> 2 & UINT64_C(0x3333333333333333));
-        sums += (word + (word >> 4)) & UINT64_C(0x0f0f0f0f0f0f0f0f);
-    }
-    sums = (sums & UINT64_C(0x00ff00ff00ff00ff)) + (sums >> 8 & UINT64_C(0x00ff00ff00ff00ff));
-    return sums * UINT64_C(0x0001000100010001) >> 48;
-}
-
 static uint64_t count_bits(struct slice text, uint64_t first, uint64_t end)
 {
     uint64_t count = 0;
     for (; first < end && first % 8 != 0; first++) {
         count += bit_at(text, first);
     }
-    for (; end - first >= BLOCK_BITS; first += BLOCK_BITS) {
-        count += count_block(text.bytes + first / 8);
-    }
-    for (; end - first >= 64; first += 64) {
-        uint64_t word;
-        memcpy(&word, text.bytes + first / 8, sizeof(word));
-        count += (uint64_t)__builtin_popcountll(word);
+    uint64_t size = (end - first) / 8;
+    if (size > 0) {
+        count += bit_kernels_fastest()->count(text.bytes + first / 8, size);
+        first += size * 8;
     }
     for (; first < end; first++) {
         count += bit_at(text, first);

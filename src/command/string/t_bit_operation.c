@@ -1,11 +1,13 @@
 /* t_bit_operation.c -- BITOP: strings combined bit by bit. */
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/later_commands.h"
 #include "command/meter.h"
+#include "command/string/bit_kernel.h"
 
 enum operation {
     OPERATION_AND,
@@ -35,56 +37,20 @@ static bool read_operation(struct command_context *context, enum operation *out)
     return false;
 }
 
-/* Compilers use vector instructions for a loop of a fixed length. */
-enum { BLOCK_BYTES = 256 };
-#define SET_EACH_BYTE(value)                                                                       \
-    for (size_t i = 0; i < BLOCK_BYTES; i++) {                                                     \
-        left[i] = (uint8_t)(value);                                                                \
-    }
-
-static void combine_block(enum operation operation, uint8_t *restrict left,
-                          const uint8_t *restrict right)
+/* Combines two strings into the result, which may be the left one. Bytes that a string lacks are
+ * zeros. */
+static void combine(enum bit_operator how, uint8_t *result, uint64_t size, struct slice left,
+                    struct slice right)
 {
-    switch (operation) {
-    case OPERATION_AND:
-    case OPERATION_ANDOR:
-        SET_EACH_BYTE(left[i] & right[i])
-        break;
-    case OPERATION_OR:
-        SET_EACH_BYTE(left[i] | right[i])
-        break;
-    case OPERATION_XOR:
-        SET_EACH_BYTE(left[i] ^ right[i])
-        break;
-    case OPERATION_NOT:
-        SET_EACH_BYTE(~right[i])
-        break;
-    case OPERATION_DIFF:
-        SET_EACH_BYTE(~left[i] & right[i])
-        break;
-    case OPERATION_DIFF1:
-        SET_EACH_BYTE(left[i] & ~right[i])
-        break;
-    case OPERATION_ONE:
-    case OPERATIONS:
-        break;
-    }
-}
-
-/* Combines one more string into the result, which has room for whole blocks. Bytes that the string
- * lacks are zeros. */
-static void combine(enum operation operation, uint8_t *result, uint64_t size, struct slice text)
-{
-    uint64_t at = 0;
-    for (; text.size - at >= BLOCK_BYTES; at += BLOCK_BYTES) {
-        combine_block(operation, result + at, text.bytes + at);
-    }
-    for (; at < size; at += BLOCK_BYTES) {
-        uint8_t padded[BLOCK_BYTES] = {0};
-        if (at < text.size) {
-            memcpy(padded, text.bytes + at, text.size - at);
-        }
-        combine_block(operation, result + at, padded);
+    static const uint8_t zeros[1024];
+    const struct bit_kernels *kernels = bit_kernels_fastest();
+    for (uint64_t at = 0; at < size;) {
+        struct slice padding = slice_of(zeros, min_u64(sizeof(zeros), size - at));
+        struct slice a = at < left.size ? slice_of(left.bytes + at, left.size - at) : padding;
+        struct slice b = at < right.size ? slice_of(right.bytes + at, right.size - at) : padding;
+        uint64_t common = min_u64(a.size, b.size);
+        kernels->combine(how, result + at, a.bytes, b.bytes, common);
+        at += common;
     }
 }
 
@@ -99,6 +65,7 @@ static void combine_one(struct command_context *context, uint8_t *result, uint64
 {
     uint8_t *repeated = mem_alloc_zeroed(size + 1, 1);
     struct command_string string;
+    memset(result, 0, size);
     for (uint32_t i = 3; i < context->arguments_count && may_combine(context, size); i++) {
         bool is_string = command_find_string(context, i, &string);
         ASSERT(is_string);
@@ -116,23 +83,34 @@ static void combine_one(struct command_context *context, uint8_t *result, uint64
 static void combine_all(struct command_context *context, enum operation operation, uint8_t *result,
                         uint64_t size)
 {
+    static const enum bit_operator operators[OPERATIONS] = {
+        [OPERATION_AND] = BIT_AND,         [OPERATION_OR] = BIT_OR,
+        [OPERATION_XOR] = BIT_XOR,         [OPERATION_NOT] = BIT_NOT_RIGHT,
+        [OPERATION_DIFF] = BIT_RIGHT_ONLY, [OPERATION_DIFF1] = BIT_LEFT_ONLY,
+        [OPERATION_ANDOR] = BIT_AND};
     bool is_first_last = operation >= OPERATION_DIFF;
+    struct command_string initial;
     struct command_string string;
+    struct slice so_far = {0};
     const uint32_t first = is_first_last ? 4 : 3;
     for (uint32_t i = first; i < context->arguments_count && may_combine(context, size); i++) {
-        bool is_string = command_find_string(context, i, &string);
+        bool is_initial = i == first && operation != OPERATION_NOT;
+        bool is_string = command_find_string(context, i, is_initial ? &initial : &string);
         ASSERT(is_string);
-        bool is_joined = is_first_last || (i == 3 && operation != OPERATION_NOT);
-        if (is_joined && i == first && string.text.size > 0) {
-            memcpy(result, string.text.bytes, string.text.size);
+        if (is_initial) {
+            so_far = initial.text; /* Reading it in place saves a copy. */
         } else {
-            combine(is_joined ? OPERATION_OR : operation, result, size, string.text);
+            combine(is_first_last ? BIT_OR : operators[operation], result, size, so_far,
+                    string.text);
+            so_far = slice_of(result, size);
         }
     }
     if (is_first_last) {
         bool is_string = command_find_string(context, 3, &string);
         ASSERT(is_string);
-        combine(operation, result, size, string.text);
+        combine(operators[operation], result, size, so_far, string.text);
+    } else if (so_far.bytes != result) {
+        combine(BIT_OR, result, size, so_far, so_far);
     }
 }
 
@@ -178,7 +156,7 @@ void handle_bitop(struct command_context *context)
     if (!find_size(context, &size) || !command_may_extend(context, 0, size)) {
         return;
     }
-    uint8_t *result = mem_alloc_zeroed(size + BLOCK_BYTES, 1);
+    uint8_t *result = mem_alloc(size + 1);
     if (operation == OPERATION_ONE) {
         combine_one(context, result, size);
     } else {

@@ -165,13 +165,23 @@ void handle_pfcount(struct command_context *context)
     }
 }
 
-/* Raises the destination to registers, in the dense form if wanted. */
+/* Raises the destination to registers, which include its own, in the dense form if wanted. */
 static enum result raise_all(const struct command_context *context, struct buf *bytes,
                              const uint8_t *registers, bool as_dense)
 {
     uint64_t sparse_max = sparse_bytes_max(context);
     command_charge(context, REGISTERS_STEPS);
     enum result result = as_dense ? hyperloglog_make_dense(bytes) : RESULT_OK;
+    if (as_dense && result == RESULT_OK) {
+        uint32_t used = 0;
+        for (uint32_t i = 0; i < HYPERLOGLOG_REGISTERS; i++) {
+            used += registers[i] > 0;
+        }
+        command_charge(context,
+                       used * command_calibrate(context, raise_steps(buf_slice(bytes)), 2));
+        hyperloglog_set_dense(bytes, registers);
+        return RESULT_OK;
+    }
     for (uint32_t i = 0; i < HYPERLOGLOG_REGISTERS && result == RESULT_OK; i++) {
         bool grew = false;
         if (registers[i] > 0) {
