@@ -9,17 +9,22 @@ enum {
     NIBBLE_MASK = 15,
     BYTE_VALUES = 256,
     LANES = 8, /* bytes that are looked up at once */
-    /* From here on the tables for that are worth their making, some ten microseconds. */
-    LARGE_BYTES = 16 * 1024,
+    /* From this size on, the tables for that save more time than they take to build. */
+    LARGE_BYTES = 512,
 };
 
 /* The polynomial 0xad93d23594c935a9 with its bits in reverse. */
 #define POLYNOMIAL_REFLECTED 0x95ac9329ac4bc9b5u
 
+static uint64_t shift_bit(uint64_t crc)
+{
+    return (crc >> 1) ^ ((crc & 1) != 0 ? POLYNOMIAL_REFLECTED : 0);
+}
+
 static uint64_t shift_nibble(uint64_t crc)
 {
     for (uint32_t bit = 0; bit < NIBBLE_BITS; bit++) {
-        crc = (crc >> 1) ^ ((crc & 1) != 0 ? POLYNOMIAL_REFLECTED : 0);
+        crc = shift_bit(crc);
     }
     return crc;
 }
@@ -42,13 +47,15 @@ static uint64_t add_bytes(uint64_t crc, struct slice bytes)
 static uint64_t add_lanes(uint64_t crc, const uint8_t *at, size_t lanes_count)
 {
     uint64_t tables[LANES][BYTE_VALUES];
-    for (uint32_t i = 0; i < BYTE_VALUES; i++) {
-        tables[0][i] = shift_nibble(shift_nibble(i));
-    }
-    for (uint32_t n = 1; n < LANES; n++) {
-        for (uint32_t i = 0; i < BYTE_VALUES; i++) {
-            uint64_t before = tables[n - 1][i];
-            tables[n][i] = (before >> 8) ^ tables[0][before & 0xff];
+    uint64_t of_bit = 1;
+    for (uint32_t n = 0; n < LANES; n++) {
+        /* The entry of a byte is the XOR of the entries of its bits. */
+        tables[n][0] = 0;
+        for (uint32_t bit = BYTE_VALUES / 2; bit > 0; bit /= 2) {
+            of_bit = shift_bit(of_bit);
+            for (uint32_t higher = 0; higher < BYTE_VALUES; higher += 2 * bit) {
+                tables[n][higher + bit] = tables[n][higher] ^ of_bit;
+            }
         }
     }
     for (; lanes_count > 0; lanes_count--, at += LANES) {

@@ -1,5 +1,5 @@
-/* number.c -- numbers and their text. Integers by hand, since every reply holds one; doubles are
- * printed by libc, which rounds correctly and alike everywhere. */
+/* number.c -- numbers and their text. Integers and common doubles are printed here, for speed.
+ * Other doubles are printed by libc, which rounds correctly and alike everywhere. */
 #include "base/number.h"
 
 #include <endian.h>
@@ -8,6 +8,8 @@
 
 #include "base/assert.h"
 #include "base/float_text.h"
+#include "base/min_max.h"
+#include "base/wide.h"
 
 /* Up to this many digits no product of a digit-wise parse can overflow 64 bits. */
 enum { DIGITS_SAFE = 19, DIGITS_MAX = 20 };
@@ -217,6 +219,46 @@ static size_t format_word(const char *word, char *out)
     return size;
 }
 
+/* Prints as "%.17g" does a value that is not whole and has a magnitude of at least 0.001. Its
+ * fraction fits into 64 bits, so the arithmetic is exact. Rounding never gives a whole number,
+ * because 17 digits tell all doubles apart. */
+static size_t format_with_fraction(double value, char *out)
+{
+    enum { SIGNIFICANT_DIGITS = 17 };
+    const uint64_t half = UINT64_C(1) << 63;
+    double magnitude = fabs(value);
+    uint64_t whole = (uint64_t)magnitude;
+    uint64_t fraction = (uint64_t)((magnitude - (double)whole) * 0x1p63) << 1;
+    size_t size = value < 0;
+    out[0] = '-';
+    size_t whole_digits = number_format_uint64(whole, out + size);
+    size += whole_digits;
+    size_t decimals = whole > 0
+                          ? SIGNIFICANT_DIGITS - whole_digits
+                          : (size_t)SIGNIFICANT_DIGITS + (magnitude < 0.1) + (magnitude < 0.01);
+    /* A fraction of N bits ends after N decimals. */
+    decimals = min_u64(decimals, 64 - (uint64_t)__builtin_ctzll(fraction));
+    uint64_t scale = 1;
+    for (size_t i = 0; i < decimals; i++) {
+        scale *= 10;
+    }
+    wide scaled = (wide)fraction * scale;
+    uint64_t digits = (uint64_t)(scaled >> 64);
+    digits += (uint64_t)scaled > half || ((uint64_t)scaled == half && digits % 2 == 1);
+    /* Adding the scale keeps leading zeros. The point replaces its 1. */
+    char text[NUMBER_INT64_BYTES];
+    size_t length = number_format_uint64(scale + digits, text);
+    out[size++] = '.';
+    for (size_t i = 1; i < length; i++) {
+        out[size++] = text[i];
+    }
+    while (out[size - 1] == '0') {
+        size--;
+    }
+    out[size] = '\0';
+    return size;
+}
+
 size_t number_format_double(double value, char out[NUMBER_DOUBLE_BYTES])
 {
     if (isinf(value)) {
@@ -231,6 +273,9 @@ size_t number_format_double(double value, char out[NUMBER_DOUBLE_BYTES])
         size_t size = number_format_int64((int64_t)value, out);
         out[size] = '\0';
         return size;
+    }
+    if (in_range && fabs(value) >= 0.001) {
+        return format_with_fraction(value, out);
     }
     int size = snprintf(out, NUMBER_DOUBLE_BYTES, "%.17g", value);
     ASSERT(size > 0 && size < NUMBER_DOUBLE_BYTES);

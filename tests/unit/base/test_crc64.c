@@ -33,7 +33,7 @@ UNIT_TEST(crc64, is_the_same_whatever_the_size)
     for (uint32_t i = 0; i < BYTES_MAX; i++) {
         bytes[i] = (uint8_t)prng_next(&prng);
     }
-    for (uint32_t size = 16370; size < 16400; size++) {
+    for (uint32_t size = 0; size < 600; size++) {
         struct slice some = slice_of(bytes + size % 7, size);
         CU_ASSERT_EQUAL(crc64(some), reference(some));
     }

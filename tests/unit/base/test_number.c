@@ -264,6 +264,31 @@ UNIT_TEST(number, text_of_a_double_reads_back_the_same)
     }
 }
 
+static bool prints_as_libc(double value)
+{
+    char text[NUMBER_DOUBLE_BYTES];
+    char expected[64];
+    size_t size = (size_t)snprintf(expected, sizeof(expected), "%.17g", value);
+    return number_format_double(value, text) == size && strcmp(text, expected) == 0;
+}
+
+UNIT_TEST(number, rounds_fractions_as_libc_does)
+{
+    for (int exponent = -5; exponent <= 17; exponent++) {
+        double power = pow(10, exponent);
+        CU_ASSERT(prints_as_libc(nextafter(power, 0)));
+        CU_ASSERT(prints_as_libc(power));
+        CU_ASSERT(prints_as_libc(nextafter(power, INFINITY)));
+    }
+    struct prng prng;
+    prng_init(&prng, 3);
+    for (int i = 0; i < 200000; i++) {
+        /* Short mantissas give ties. */
+        double value = ldexp((double)(prng_next(&prng) >> (11 + i % 53)), -(i % 67));
+        CU_ASSERT(prints_as_libc(i % 2 == 0 ? value : -value));
+    }
+}
+
 UNIT_TEST(number, loosely_reads_what_a_c_string_holds)
 {
     const struct {
