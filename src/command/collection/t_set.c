@@ -255,6 +255,7 @@ void handle_srandmember(struct command_context *context)
     } else {
         uint32_t wanted = (uint32_t)count;
         uint32_t *positions = random_positions(context, set_count(set), wanted);
+        elements_prefetch(set_container(set), positions, wanted);
         reply_array(context->reply, wanted);
         for (uint32_t i = 0; i < wanted; i++) {
             reply_member_at(context->reply, set, positions[i]);

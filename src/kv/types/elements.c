@@ -1,6 +1,7 @@
 /* elements.c -- see elements.h. */
 #include "kv/types/elements.h"
 
+#include "base/mem.h"
 #include "kv/pack/sorted_pack.h"
 #include "kv/types/dense_container.h"
 
@@ -32,6 +33,17 @@ const struct element *elements_at(const struct container *container, uint64_t po
                          dense_table_at(dense_container_table(container), position), out);
     }
     return out;
+}
+
+void elements_prefetch(const struct container *container, const uint32_t *positions, uint32_t count)
+{
+    enum { PREFETCHED_MAX = 256 };
+    if (dense_container_pack(container) != NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < count && i < PREFETCHED_MAX; i++) {
+        mem_prefetch(dense_table_at(dense_container_table(container), positions[i]));
+    }
 }
 
 const struct element *elements_find(const struct container *container, struct slice member,

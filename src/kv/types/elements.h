@@ -43,6 +43,10 @@ const struct element *elements_at(const struct container *container, uint64_t po
 const struct element *elements_find(const struct container *container, struct slice member,
                                     struct element *out);
 
+/* Prefetches the elements at these positions, so that their cache misses overlap. */
+void elements_prefetch(const struct container *container, const uint32_t *positions,
+                       uint32_t count);
+
 /* The position of a member, or UINT64_MAX if there is none. */
 uint64_t elements_position(const struct container *container, struct slice member);
 

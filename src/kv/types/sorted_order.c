@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/cell.h"
+#include "base/mem.h"
 
 enum {
     NODE_MAX = 32,      /* elements of a leaf, children of a branch */
@@ -134,6 +135,16 @@ struct sorted_place sorted_place_previous(struct sorted_place place)
     }
     const struct order_node *leaf = place.leaf->previous;
     return (struct sorted_place){leaf, leaf == NULL ? 0 : leaf->count - 1};
+}
+
+void sorted_place_prefetch(struct sorted_place place, bool is_backward)
+{
+    enum { AHEAD = 12 };
+    /* Going backward past the first element wraps around, which also ends the loop. */
+    for (uint32_t i = 0; i < AHEAD && place.at < place.leaf->count; i++) {
+        mem_prefetch(sorted_place_entry(place));
+        place.at = is_backward ? place.at - 1 : place.at + 1;
+    }
 }
 
 const struct dense_entry *sorted_place_entry(struct sorted_place place)

@@ -69,6 +69,9 @@ struct sorted_place sorted_order_at(const struct sorted_order *order, uint64_t r
 struct sorted_place sorted_place_next(struct sorted_place place);
 struct sorted_place sorted_place_previous(struct sorted_place place);
 
+/* Prefetches the first few members that a walk from an existing place reads. */
+void sorted_place_prefetch(struct sorted_place place, bool is_backward);
+
 static inline bool sorted_place_exists(struct sorted_place place)
 {
     return place.leaf != NULL;

@@ -330,6 +330,7 @@ void sorted_walk_begin(struct sorted_walk *walk, const struct sorted_set *set, u
         walk->element.value = slice_of(NULL, 0);
     } else if (is_there) {
         walk->place = sorted_order_at(&set->order, rank);
+        sorted_place_prefetch(walk->place, is_backward);
     }
 }
 
