@@ -180,22 +180,24 @@ static bool add_last_write(struct archive_lags *lags, const struct shard_lag *la
         struct log_time time = {.is_known = false};
         struct log_search search = {.last.index = index};
         enum archive_log_step outcome = ARCHIVE_LOG_ENTRY;
-        int64_t lead_ms = 0; /* of that write */
+        int64_t written_ms = 0; /* the first time of that write; the clock may have drifted since */
         from = max_u64(lag->first_cut, minus_u64(index, size));
         archive_log_begin(&log, archive, &lag->last.group, from);
         while (log.index + 1 < index && (outcome = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
             (void)log_time_follow(&time, &log.current.entry);
             log_search_take(&search, &time, &log.current.entry);
-            lead_ms = search.last.changed == log.index ? later_of(time.lead_ms, 0) : lead_ms;
+            if (search.last.changed == log.index) {
+                written_ms = time.is_known ? log_time_now(&time) : 0;
+            }
         }
         archive_log_close(&log);
         if (outcome == ARCHIVE_LOG_FAILED) {
             return archive_is_damaged(archive);
         }
-        if (search.last.changed != 0) {
+        if (search.last.changed != 0 && (written_ms != 0 || from == lag->first_cut)) {
             const int64_t time_ms = search.changed_stamp_ms - stepped->offset_ms;
             add_range(lags, lag->step_number, time_ms,
-                      earlier_of(time_ms - step_ms + lead_ms, log_time_now(stepped)));
+                      earlier_of(later_of(time_ms - step_ms, written_ms), log_time_now(stepped)));
             break;
         }
     }
