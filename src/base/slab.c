@@ -76,6 +76,8 @@ struct bin {
     struct list draining;
 };
 
+_Static_assert(sizeof(struct region) <= offsetof(struct slab, is_kept),
+               "trim_pool must not take the header for a kept slab");
 _Static_assert(SLAB_BYTES == (size_t)1 << SMALL_SLAB_BITS, "the header names the small size");
 _Static_assert(REGION_BYTES / SLAB_BYTES * sizeof(struct slab) <= SLAB_BYTES,
                "the descriptors of a region fit in place of its first slab");
@@ -149,7 +151,7 @@ static struct region *header_of(const struct slab *slab)
     return (struct region *)(void *)region_of(slab);
 }
 
-/* Without this advice, the kernel would fill the holes again to make huge pages. */
+/* Allows huge pages only in regions without holes, because the kernel would fill those again. */
 static void advise_region(const struct slab *slab, struct region header)
 {
     if (header.is_huge && header.returned_count == 0) {

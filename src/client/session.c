@@ -255,11 +255,17 @@ uint32_t session_prefetch(const struct session *session, const struct keyspace *
         memcpy(&request, at, sizeof(request));
         at += sizeof(request);
         if (request.arguments_count > 1 && request_is_read(&request)) {
-            uint32_t name_size, key_size;
-            memcpy(&name_size, at, sizeof(name_size));
-            memcpy(&key_size, at + sizeof(name_size) + name_size, sizeof(key_size));
-            const uint8_t *key = at + sizeof(name_size) + name_size + sizeof(key_size);
-            keyspace_prefetch_add(&prefetch, keyspace, request.database, slice_of(key, key_size));
+            struct slice words[3]; /* the name, the key, and perhaps an element */
+            const uint32_t words_count = request.arguments_count == 3 ? 3 : 2;
+            const uint8_t *word = at;
+            for (uint32_t i = 0; i < words_count; i++) {
+                uint32_t size;
+                memcpy(&size, word, sizeof(size));
+                words[i] = slice_of(word + sizeof(size), size);
+                word += sizeof(size) + size;
+            }
+            keyspace_prefetch_add_command(&prefetch, keyspace, request.database, words + 1,
+                                          words_count - 1);
         }
         at += request.bytes;
         count++;

@@ -71,7 +71,7 @@ uint64_t loop_free_bytes(const struct loop *loop)
 
 /* Whether this thread has read the clock within about a microsecond. Two readings take an eighth of
  * the time of a GET, and the cycle counter is much cheaper. A counter that jumps only causes
- * another reading. */
+ * another reading. After false, the caller must read the clock. */
 static bool is_reading_fresh(void)
 {
 #if defined(__x86_64__)

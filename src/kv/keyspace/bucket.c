@@ -118,14 +118,18 @@ void bucket_compact(struct bucket *bucket)
     }
 }
 
-struct bucket *bucket_walk(const struct bucket_table *table, uint64_t position)
+void bucket_prefetch_items(const struct bucket *bucket)
 {
-    mem_prefetch(bucket_overflow(bucket_of_hash(table, position + 2 * AHEAD_BUCKETS)));
-    for (const struct bucket *bucket = bucket_of_hash(table, position + AHEAD_BUCKETS);
-         bucket != NULL; bucket = bucket_overflow(bucket)) {
+    for (; bucket != NULL; bucket = bucket_overflow(bucket)) {
         for (uint32_t i = 0; i < bucket->count; i++) {
             item_prefetch(bucket->slots[i].item);
         }
     }
+}
+
+struct bucket *bucket_walk(const struct bucket_table *table, uint64_t position)
+{
+    mem_prefetch(bucket_overflow(bucket_of_hash(table, position + 2 * AHEAD_BUCKETS)));
+    bucket_prefetch_items(bucket_of_hash(table, position + AHEAD_BUCKETS));
     return bucket_of_hash(table, position);
 }

@@ -2,8 +2,8 @@
  *
  * Private to kv. A bucket is one cache line with up to seven items. Each has a tag of eight hash
  * bits, so a lookup seldom reads an item with another key. With more items, the last slot points to
- * an overflow bucket. That is a cell (base/cell.h) without its unused slots, so a table can hold
- * ten items for each bucket, at about ten bytes each.
+ * an overflow bucket. That is a cell (base/cell.h) with only the slots that it uses, so a table can
+ * hold ten items for each bucket, at about ten bytes each.
  *
  * A link is a slot that points to an item. It is valid until the bucket gains or loses an item.
  */
@@ -97,6 +97,8 @@ void bucket_clear(struct bucket_table *table, struct bucket *bucket);
 
 /* Passes its overflow to cell_compact. */
 void bucket_compact(struct bucket *bucket);
+
+void bucket_prefetch_items(const struct bucket *bucket);
 
 /* For a walk in the order of the table: returns a bucket, and prefetches the items of later ones.
  */

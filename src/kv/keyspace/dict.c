@@ -274,8 +274,9 @@ uint64_t dict_scan(const struct dict *dict, uint64_t cursor, dict_visitor *visit
         visit_matching(dict, cursor, mask, visit, context);
         return next_cursor(cursor, mask);
     }
-    /* At the first step in a bucket, the next two are prefetched. */
+    /* At the first step in a bucket, its items and the next two buckets are prefetched. */
     if (bucket_tag(table, cursor & mask) == 0) {
+        bucket_prefetch_items(bucket_of_hash(table, cursor));
         const uint64_t next = next_cursor(cursor, table->count - 1);
         mem_prefetch(bucket_overflow(bucket_of_hash(table, next)));
         mem_prefetch(bucket_of_hash(table, next_cursor(next, table->count - 1)));

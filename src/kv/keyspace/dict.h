@@ -41,8 +41,8 @@ struct item **dict_find(struct dict *dict, struct slice key, uint64_t hash);
 /* Returns an item whose key has this hash, or NULL. */
 struct item *dict_find_hash(const struct dict *dict, uint64_t hash);
 
-/* These prefetch what dict_find reads, one after the other: the bucket, its overflow, and the item.
- * The last two return the item that probably has the hash once they have reached it, or NULL. */
+/* Call these in order. dict_prefetch_first searches the bucket, and dict_prefetch_second its
+ * overflow. Each of those two prefetches and returns the probable item, or returns NULL. */
 void dict_prefetch_bucket(const struct dict *dict, uint64_t hash);
 const struct item *dict_prefetch_first(const struct dict *dict, uint64_t hash);
 const struct item *dict_prefetch_second(const struct dict *dict, uint64_t hash);
@@ -69,7 +69,7 @@ typedef void dict_visitor(struct item *item, void *context);
 
 /*
  * Visits an eighth of a bucket, which has about one item, and returns the next cursor. A scan
- * begins and ends with the cursor 0.
+ * begins and ends with the cursor 0. The limits of callers count each such step as a bucket.
  *
  * Every item present from the first call to the last is visited at least once, even if the table
  * is resized between the calls or they go to another node with the same hash seed: the cursor

@@ -42,8 +42,8 @@
 #include "kv/keyspace/keyspace_row.h"
 #include "kv/types/container_types.h"
 
-/* Buckets that are fetched into the cache together, before they are looked at. */
-enum { PREFETCH_BUCKETS = 32 };
+/* The items of this many scan steps are prefetched together. */
+enum { PREFETCH_STEPS = 32 };
 
 void keyspace_init_database(struct keyspace *keyspace, struct database *database,
                             uint64_t hash_seed, uint32_t slot)
@@ -377,14 +377,14 @@ static void visit_leaving(struct item *item, void *context)
 }
 
 struct upcoming {
-    const struct item *items[2 * PREFETCH_BUCKETS];
+    const struct item *items[2 * PREFETCH_STEPS];
     uint32_t count;
 };
 
 static void note_upcoming(struct item *item, void *context)
 {
     struct upcoming *upcoming = context;
-    if (upcoming->count < 2 * PREFETCH_BUCKETS) {
+    if (upcoming->count < 2 * PREFETCH_STEPS) {
         upcoming->items[upcoming->count++] = item;
         item_prefetch(item);
     }
@@ -396,7 +396,7 @@ static void prefetch(const struct snapshot_window *window, const struct dict *di
 {
     struct upcoming upcoming;
     upcoming.count = 0;
-    for (uint32_t i = 0; i < PREFETCH_BUCKETS && changed_map_seek(changed, &cursor) &&
+    for (uint32_t i = 0; i < PREFETCH_STEPS && changed_map_seek(changed, &cursor) &&
                          (cursor = dict_scan(dict, cursor, note_upcoming, &upcoming)) != 0;
          i++) {
     }
@@ -416,7 +416,7 @@ static void go_on(struct step *step, struct walk *walk, const struct dict *dict,
             walk->is_done = true;
             return;
         }
-        if (i % PREFETCH_BUCKETS == 0) {
+        if (i % PREFETCH_STEPS == 0) {
             prefetch(&step->keyspace->window, dict, changed, walk->cursor);
         }
         step->cursor = walk->cursor;
