@@ -105,7 +105,10 @@ static __attribute__((noinline)) uint64_t find_effort(const struct command_conte
     case EXTENT_FEW:
         return 0;
     case EXTENT_TEXTS:
-        if (keyspace_string_bytes_max(context->keyspace) < LONG_BYTES) {
+        /* Nothing has prefetched the key yet, so a lookup would make a GET a quarter slower. */
+        if (keyspace_string_bytes_max(context->keyspace) < LONG_BYTES ||
+            (context->arguments_count == 2 &&
+             !keyspace_may_have_long_string(context->keyspace, context->arguments[1]))) {
             return 0;
         }
         return measure_all(context, false);

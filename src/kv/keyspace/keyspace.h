@@ -129,6 +129,8 @@ uint64_t keyspace_content_hash(const struct keyspace *keyspace);
 
 /* No string here is larger, nor was one since the start. */
 uint64_t keyspace_string_bytes_max(const struct keyspace *keyspace);
+/* False: the key has no string of over 256 KB in any database. This reads no table. */
+bool keyspace_may_have_long_string(const struct keyspace *keyspace, struct slice key);
 
 /* Keys of a database, due ones not yet removed included, as Redis counts; and those with expiry. */
 uint64_t keyspace_keys_count(const struct keyspace *keyspace, uint32_t database);

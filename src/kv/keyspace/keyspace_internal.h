@@ -155,6 +155,7 @@ struct keyspace {
     uint64_t spare_bytes;    /* keyspace_set_spare_bytes */
     uint64_t unpacked_bytes; /* keyspace_unpacked_bytes */
     uint64_t item_bytes_max; /* of the largest one so far */
+    uint8_t long_keys[128];  /* a bit for the hash of each key that has had a long string */
     struct keyspace_stats stats;
     struct snapshot_window window;
     struct snapshot snapshot;

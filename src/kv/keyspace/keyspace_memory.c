@@ -1,4 +1,5 @@
 /* keyspace_memory.c -- the memory of the keys, and what one key adds to it: see keyspace.h. */
+#include "base/hash.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
@@ -18,6 +19,17 @@ static void count_long_string(struct database_memory *memory, const struct item 
     memory->string_mask |= (uint32_t)(memory->string_counts[power] != 0) << power;
 }
 
+static size_t long_key_bit(const struct keyspace *keyspace, struct slice key)
+{
+    return hash_bytes(0, key) % (8 * sizeof(keyspace->long_keys));
+}
+
+bool keyspace_may_have_long_string(const struct keyspace *keyspace, struct slice key)
+{
+    const size_t bit = long_key_bit(keyspace, key);
+    return (keyspace->long_keys[bit / 8] >> bit % 8 & 1) != 0;
+}
+
 void keyspace_count_item(struct keyspace *keyspace, struct database *database, struct item *item)
 {
     if (item->is_boxed) {
@@ -27,7 +39,9 @@ void keyspace_count_item(struct keyspace *keyspace, struct database *database, s
     keyspace->item_bytes += bytes;
     keyspace->item_bytes_max = bytes > keyspace->item_bytes_max ? bytes : keyspace->item_bytes_max;
     database->memory.item_bytes += bytes;
-    if (bytes > LONG_STRING_BYTES_MIN) {
+    if (bytes > LONG_STRING_BYTES_MIN && item->type == VALUE_TYPE_STRING) {
+        const size_t bit = long_key_bit(keyspace, item_key(item));
+        keyspace->long_keys[bit / 8] |= (uint8_t)(1 << bit % 8);
         count_long_string(&database->memory, item, 1);
     }
 }

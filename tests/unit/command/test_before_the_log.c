@@ -204,6 +204,10 @@ UNIT_TEST(before_the_log, reading_a_string_is_an_effort_once_any_has_a_megabyte)
     (void)command_lab_open(LEVEL_LATEST);
     (void)command_lab_run("SETRANGE long 1048575 x");
     CU_ASSERT_EQUAL(effort_of("GET long"), 1048576);
+    (void)command_lab_run("RENAME long renamed");
+    (void)command_lab_run("SET short value");
+    CU_ASSERT_EQUAL(effort_of("GET renamed"), 1048576);
+    CU_ASSERT_EQUAL(effort_of("GET short"), 0);
     command_lab_close();
 }
 
