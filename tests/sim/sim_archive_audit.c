@@ -124,9 +124,9 @@ static void follow_clock(struct sim_audit *audit, const struct archive_part *par
     }
 }
 
+/* The list has space for it. */
 static void insert_point(struct sim_audit *audit, const struct archive_point *point)
 {
-    audit->points = mem_grow(audit->points, audit->count, &audit->capacity, sizeof(*audit->points));
     struct timed_point *added = &audit->points[audit->listed];
     memmove(added + 1, added, (audit->count++ - audit->listed) * sizeof(*added));
     added->point = *point;
@@ -144,7 +144,8 @@ static void insert_point(struct sim_audit *audit, const struct archive_point *po
 static bool note_listed(void *context, const struct archive_point *point)
 {
     struct sim_audit *audit = context;
-    struct timed_point *known = audit->count == 0 ? NULL : &audit->points[audit->listed];
+    audit->points = mem_grow(audit->points, audit->count, &audit->capacity, sizeof(*audit->points));
+    struct timed_point *known = &audit->points[audit->listed];
     if (audit->listed == audit->count || !has_same_cuts(point, &known->point) ||
         point->time_ms != known->point.time_ms || point->set != known->point.set ||
         point->is_lost != known->point.is_lost) {
