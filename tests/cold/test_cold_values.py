@@ -257,7 +257,13 @@ def test_the_script_debugger_reads_cold_values(new_cluster):
     with cluster.client() as client:
         client.ask("SCRIPT", "DEBUG", "YES")
         client.ask("EVAL", EVERY_KEY, 0, 100, "STRLEN")
-        client.ask("continue")
+        client.send("continue")
+        # The node's merges replace the files that the debugger is reading.
+        with cluster.client() as writer:
+            for _ in range(50):
+                writer.ask("INCR", "counter")
+                writer.ask("SAVE")
+        client.read()
         assert client.read() == 100 * VALUE_BYTES
 
 

@@ -121,15 +121,21 @@ enum result state_store_read_row(struct state_store *store, const struct row_nam
     if (getpid() == store->process) {
         return state_reader_read(store->reader, name, out);
     }
-    /* A child has neither the threads that may hold the locks, nor news of later merges. */
-    struct state_files files;
-    enum result result = state_files_open(&files, store->directory, NULL);
-    if (result == RESULT_OK) {
-        struct state_reader *reader = state_reader_create(&files, 0);
-        result = state_reader_read(reader, name, out);
-        state_reader_destroy(reader);
+    /* A child has neither the threads that may hold the locks, nor news of later merges. It lists
+     * the files again if a merge replaces them during the read. */
+    const size_t size = buf_size(out);
+    enum result result = RESULT_IO;
+    for (uint32_t i = 0; result != RESULT_OK && i < TRIES_MAX; i++) {
+        struct state_files files;
+        buf_truncate(out, size);
+        result = state_files_open(&files, store->directory, NULL);
+        if (result == RESULT_OK) {
+            struct state_reader *reader = state_reader_create(&files, 0);
+            result = state_reader_read(reader, name, out);
+            state_reader_destroy(reader);
+        }
+        state_files_close(&files);
     }
-    state_files_close(&files);
     return result;
 }
 
