@@ -30,7 +30,8 @@ struct archive_lags {
     struct shard_lag {
         struct time_range open; /* the open times at whose points its mark was late */
         struct time_range late; /* such times, for as long as its further marks are late */
-        /* The times of its points that its clock has yet to pass, also while points omit it. */
+        /* Times of points that this shard's clock has not reached yet. The range is kept while
+         * later points omit the shard. */
         struct time_range unpassed;
         uint64_t legs;            /* the number of those marks */
         int64_t repeats_to_ms;    /* the time reached before its clock was set back */

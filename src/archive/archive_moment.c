@@ -105,8 +105,9 @@ static bool check_cover(struct archive_moment *moment, const struct hit *hit)
 
 /* ---- Between the points of one shard ---- */
 
-/* Follows the clock to the entry. False: it has a step after that point's mark. quorumctl times
- * does not connect such a step with the time, so it must not make a listed time ambiguous. */
+/* Follows the clock to the entry. Returns false, and leaves time unchanged, if the entry steps the
+ * clock after the mark of last and the requested time is listed. quorumctl times does not connect
+ * such a step with that time, so the step must not make it ambiguous. */
 static bool follow_clock(const struct archive_moment *moment, const struct archive_point *last,
                          struct log_time *time, const struct raft_entry *entry)
 {

@@ -209,7 +209,7 @@ static bool note_kept(struct archive *archive, const struct archive_point *point
            archive_tree_delete(&notes, point->set, UINT64_MAX);
 }
 
-/* A full store refuses the notes, and needs the deletion all the more. */
+/* A full store refuses the notes. The sets are deleted anyway, to free space. */
 static bool expire_sets(struct archive *archive, const struct archive_point *kept, bool *is_noted)
 {
     const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_EXPIRING, NULL);

@@ -238,7 +238,8 @@ bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *o
         /* Most callers want a few objects, and the others want very many. */
         bool is_flat = layouts[cursor->tree.kind].depth == 0;
         const uint32_t few = cursor->tree.kind == ARCHIVE_POINTS ? 8 : 2;
-        cursor->wanted = cursor->count == 0 && !is_flat ? few : ARCHIVE_CURSOR_OBJECTS;
+        const bool wants_few = (cursor->count == 0 || cursor->is_looking_ahead) && !is_flat;
+        cursor->wanted = wants_few ? few : ARCHIVE_CURSOR_OBJECTS;
         cursor->count = cursor->taken = cursor->announced = 0;
         cursor->has_failed = !fill(&filling, 0, 0);
         cursor->has_ended = cursor->has_failed || cursor->count < cursor->wanted;
@@ -296,6 +297,7 @@ bool archive_cursor_look_ahead(struct archive_cursor *cursor, archive_object_vis
     struct archive_cursor *ahead = mem_alloc(sizeof(*ahead));
     struct archive_object other = {.key = key};
     *ahead = *cursor;
+    ahead->is_looking_ahead = true;
     if (!ahead->has_ended && ahead->count < ARCHIVE_CURSOR_OBJECTS) {
         ahead->has_ended = true; /* It has the whole folder. */
         if (ahead->taken == ahead->count) {

@@ -75,6 +75,7 @@ struct archive_cursor {
     struct archive_tree tree;
     bool has_failed;
     bool has_ended;
+    bool is_looking_ahead; /* it is a copy that needs only a few more objects */
     uint64_t from_key;
     uint32_t wanted; /* a listing ends with the folder in which it has found this many */
     uint32_t count;

@@ -199,7 +199,7 @@ static void drop_passed(struct tracks *tracks, struct track *track)
             track->change_index > max_u64(track->cut, track->unmarked_index)) {
             track->unmarked_index = max_u64(queued.index, track->change_index);
         }
-        /* The changes before a skipped mark need another one too. */
+        /* If a mark is skipped, the changes before it need a new mark. */
         if (queued.mark.number > tracks->newest.number && track->change_index > track->cut) {
             track->unmarked_index = max_u64(track->unmarked_index, queued.index);
         }

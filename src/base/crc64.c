@@ -9,7 +9,7 @@ enum {
     NIBBLE_MASK = 15,
     BYTE_VALUES = 256,
     LANES = 8, /* bytes that are looked up at once */
-    /* From this size on, the tables for that save more time than they take to build. */
+    /* From this size on, the tables of add_lanes save more time than they take to build. */
     LARGE_BYTES = 512,
 };
 

@@ -219,9 +219,9 @@ static size_t format_word(const char *word, char *out)
     return size;
 }
 
-/* Prints as "%.17g" does a value that is not whole and has a magnitude of at least 0.001. Its
- * fraction fits into 64 bits, so the arithmetic is exact. Rounding never gives a whole number,
- * because 17 digits tell all doubles apart. */
+/* Formats a non-integer with a magnitude of at least 0.001 exactly as "%.17g" does. Its fraction
+ * fits into 64 bits, so the arithmetic is exact. Rounding never gives an integer, because 17 digits
+ * distinguish all doubles. */
 static size_t format_with_fraction(double value, char *out)
 {
     enum { SIGNIFICANT_DIGITS = 17 };

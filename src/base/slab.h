@@ -76,8 +76,8 @@ void slab_trim_all(void);
  * Each trimmed slab can take a mapping, of which a process has about 65,000. Off at first. */
 void slab_revoke_when_trimmed(bool revokes);
 
-/* Whether the system's setting decides on huge pages for the first regions; at first they get none.
- */
+/* Whether regions that do not request huge pages follow the system's THP setting. By default they
+ * are excluded from huge pages. */
 void slab_allow_huge_pages(bool allows);
 
 /* Sets moved_count and unmoved_count to 0. */

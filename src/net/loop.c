@@ -69,9 +69,9 @@ uint64_t loop_free_bytes(const struct loop *loop)
     return loop->measure_free_bytes == NULL ? UINT64_MAX : loop->measure_free_bytes();
 }
 
-/* Whether this thread has read the clock within about a microsecond. Two readings take an eighth of
- * the time of a GET, and the cycle counter is much cheaper. A counter that jumps only causes
- * another reading. After false, the caller must read the clock. */
+/* Whether this thread has read the clock in the last few microseconds. Two clock readings take an
+ * eighth of the time of a GET, and RDTSC is much cheaper. A counter that jumps only causes another
+ * reading. After false, the caller must read the clock. */
 static bool is_reading_fresh(void)
 {
 #if defined(__x86_64__)

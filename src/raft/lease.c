@@ -12,7 +12,8 @@
  * in rate by a fifth, and times are whole milliseconds; that much is taken off (lease_ms).
  *
  * Why no read is stale. Say a leader of term T finds its lease in force at a time t, by a clock
- * that was read after the read had come in.
+ * that was read after the read had come in. (The host may reuse a reading for a few microseconds,
+ * which is far within that margin.)
  *   - No leader of a later term was elected by t. The first of them, of term U, would have had
  *     the votes of a majority, and so that of a voter whose promise the lease counts. (Both have
  *     the same voters: a lease is in force only while the configuration is committed, together with

@@ -200,7 +200,7 @@ static bool is_standby_empty(struct server *server, const struct server_standby 
     switch (peer_net_get_answer(server->peers, standby->peer.id).standing) {
     case PEER_BLANK:
     case PEER_SEEKS:
-        return !founding->is_marked;
+        return true;
     case PEER_OWNS_US:
     case PEER_DISOWNS:
         if (!founding->is_marked) {
@@ -236,7 +236,7 @@ static bool are_standbys_empty(struct server *server)
     founding->standby_check_ms = server->loop.now_ms + FOUNDING_ANSWER_MS;
     struct server_standby standbys[LIMIT_MEMBERS];
     const uint32_t count = server_founding_list_standbys(server, standbys);
-    bool are_empty = true;
+    bool are_empty = !founding->is_marked;
     for (uint32_t i = 0; i < count; i++) {
         are_empty &= is_standby_empty(server, &standbys[i]);
     }

@@ -184,7 +184,8 @@ static void note_delay(struct archiver *archiver)
     }
 }
 
-/* With the lock held. The points continue, because they save the writes to all other slots. */
+/* Warns of a slot conflict, with the lock held. Points are still published, because they preserve
+ * the writes to all other slots. */
 static void note_conflict(struct archiver *archiver)
 {
     struct complaint *complaint = &archiver->session.slot_complaint;

@@ -19,7 +19,8 @@ struct bit_kernels {
     /* Applies an operator to two strings. The output may be the left one. */
     void (*combine)(enum bit_operator how, uint8_t *out, const uint8_t *left, const uint8_t *right,
                     size_t size);
-    /* Raises registers of one byte to packed ones of six bits. The count is a multiple of 4. */
+    /* Sets each one-byte register to the maximum of itself and its packed 6-bit counterpart. The
+     * count is a multiple of 4. */
     void (*merge)(uint8_t *registers, const uint8_t *packed, size_t count);
     /* Adds to each total the number of registers with that value. All values are below 64. */
     void (*tally)(const uint8_t *registers, size_t count, uint32_t totals[BIT_REGISTER_VALUES]);

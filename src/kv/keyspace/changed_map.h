@@ -1,7 +1,7 @@
 /* changed_map.h -- where in a dict keys have changed, so that a snapshot need not look at the
  * others.
  *
- * Private to kv. A bit stands for a range of hashes in the order of dict_scan, about a bucket's
+ * Private to kv. A bit stands for a range of hashes in the order of dict_scan, about one key's
  * worth when the map was made; so it holds however the table is resized afterwards. Zeroed memory
  * is a map that knows nothing: any key may have changed.
  */

@@ -69,7 +69,7 @@ typedef void dict_visitor(struct item *item, void *context);
 
 /*
  * Visits an eighth of a bucket, which has about one item, and returns the next cursor. A scan
- * begins and ends with the cursor 0. The limits of callers count each such step as a bucket.
+ * begins and ends with the cursor 0. Callers' limits count these steps, not buckets.
  *
  * Every item present from the first call to the last is visited at least once, even if the table
  * is resized between the calls or they go to another node with the same hash seed: the cursor

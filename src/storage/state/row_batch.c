@@ -14,8 +14,7 @@ enum { CAPACITY_MIN = 256, SIGN_BYTES = 8 };
 /* Rows that are fetched into the cache before they are read. */
 enum { AHEAD = 16, AHEAD_BYTES = 384, CACHE_LINE_BYTES = 64 };
 
-/* The radix sort leaves few rows to an insertion sort, and to qsort what is too deep for the stack.
- */
+/* The radix sort uses an insertion sort for up to FEW_ROWS rows, and qsort at DEPTH_MAX. */
 enum { BUCKETS = 256, FEW_ROWS = 24, DEPTH_MAX = 16 };
 
 void row_batch_deinit(struct row_batch *batch)
@@ -168,7 +167,7 @@ void row_batch_sort(struct row_batch *batch)
     sort(batch->places, batch->count, 0);
 }
 
-/* A prefetch waits for the translation of its address. Those of several rows wait together. */
+/* Prefetches several rows at once, so that their TLB misses overlap. */
 static void prefetch_rows(const struct row_batch *batch, size_t from)
 {
     const size_t end = min_u64(from + AHEAD, batch->count);

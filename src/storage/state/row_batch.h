@@ -17,7 +17,7 @@ struct row_place {
     uint32_t slot;
     uint32_t row_bytes;
     uint32_t key_at; /* in the row */
-    uint64_t sign;   /* while sorting: first the slot, then eight bytes of the key */
+    uint64_t sign;   /* sort key: first state_row.slot, then eight bytes of the key */
 };
 
 struct row_batch {

@@ -234,7 +234,7 @@ static enum result add_record(struct state_db *db, struct record record)
 {
     struct state_db_queue *queue = db->queue;
     const size_t bytes = record.row.key.size + (record.is_cut ? 0 : record.row.value.size);
-    if (queue == NULL || bytes > QUEUE_BYTES / QUEUE_ROWS) {
+    if (bytes > QUEUE_BYTES / QUEUE_ROWS) {
         const enum result result = flush_queue(db);
         return result == RESULT_OK ? insert(db, db->put, &record, 1) : result;
     }

@@ -188,3 +188,32 @@ UNIT_TEST(archive_point, a_set_is_not_pinned_where_a_shard_was_idle_before_its_s
     tracks.pinned.parts[1].idle_from = 7;
     CU_ASSERT(tracks_first_of_set(&tracks, &completing).number == 5);
 }
+
+static uint64_t count_listings(struct archive *archive, uint32_t points_count)
+{
+    struct archive_points points;
+    const uint64_t before = archive->listings;
+    uint32_t count = 0;
+    archive_points_begin(&points, archive, 0);
+    while (archive_points_next(&points)) {
+        count++;
+    }
+    archive_points_close(&points);
+    CU_ASSERT_EQUAL(count, points_count);
+    return archive->listings - before;
+}
+
+UNIT_TEST(archive_point, reading_all_manifests_lists_each_folder_about_once)
+{
+    enum { MANIFESTS = 2 * ARCHIVE_CURSOR_OBJECTS + 100, DAY_MS = 24 * 3600 * 1000 };
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_point point = sound;
+    for (uint32_t i = 0; i < MANIFESTS; i++) {
+        CU_ASSERT_FATAL(archive_points_put(&archive, &point, 1));
+        point.previous = point.number++;
+        point.time_ms += DAY_MS / 100; /* Each manifest has its own folder. */
+    }
+    CU_ASSERT(count_listings(&archive, MANIFESTS) < MANIFESTS + MANIFESTS / 10);
+    sim_store_deinit(&store);
+}

@@ -202,6 +202,19 @@ UNIT_TEST(server_founding, a_node_waits_for_each_standby_as_long_as_it_is_expect
     nodes_end();
 }
 
+UNIT_TEST(server_founding, a_node_remembers_the_data_of_a_standby_that_is_no_longer_expected)
+{
+    scene_begin();
+    struct node *standby = start_cluster_of_one("standby");
+    struct node *node = node_create("a");
+    node_start(node, format("bootstrap-needs-all yes\nexpected-members a,%s", node_entry(standby)));
+    TURN_UNTIL(standing(node, standby) == PEER_DISOWNS);
+    CU_ASSERT(holds_back_at(node, HOUR_MS) && node->server.founding.is_marked);
+    EXPECT_TEXT(node_set(node, "expected-members a"), "+OK\r\n");
+    CU_ASSERT(holds_back_at(node, 2ULL * HOUR_MS));
+    nodes_end();
+}
+
 /* ---- The option join ---- */
 
 UNIT_TEST(server_founding, join_asks_the_first_address_at_which_another_node_answers)
