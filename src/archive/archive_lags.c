@@ -181,11 +181,14 @@ static bool add_last_write(struct archive_lags *lags, const struct shard_lag *la
         struct log_search search = {.last.index = index};
         enum archive_log_step outcome = ARCHIVE_LOG_ENTRY;
         int64_t written_ms = 0; /* the first time of that write; the clock may have drifted since */
+        uint64_t first = 0;     /* a search takes its first entry for a write */
         from = max_u64(lag->first_cut, minus_u64(index, size));
         archive_log_begin(&log, archive, &lag->last.group, from);
-        while (log.index + 1 < index && (outcome = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
+        while ((outcome = archive_log_next_present(&log)) == ARCHIVE_LOG_ENTRY &&
+               log.index < index) {
             (void)log_time_follow(&time, &log.current.entry);
             log_search_take(&search, &time, &log.current.entry);
+            first = first == 0 ? search.last.changed : first;
             if (search.last.changed == log.index) {
                 written_ms = time.is_known ? log_time_now(&time) : 0;
             }
@@ -194,7 +197,7 @@ static bool add_last_write(struct archive_lags *lags, const struct shard_lag *la
         if (outcome == ARCHIVE_LOG_FAILED) {
             return archive_is_damaged(archive);
         }
-        if (search.last.changed != 0 && (written_ms != 0 || from == lag->first_cut)) {
+        if (from == lag->first_cut ? first != 0 : search.last.changed > first && written_ms != 0) {
             const int64_t time_ms = search.changed_stamp_ms - stepped->offset_ms;
             add_range(lags, lag->step_number, time_ms,
                       earlier_of(later_of(time_ms - step_ms, written_ms), log_time_now(stepped)));
@@ -222,7 +225,7 @@ static bool read_steps(struct archive_lags *lags, struct archive *archive,
     bool is_hidden = false;
     archive_log_begin(&log, archive, &part->group, last->cut);
     while (is_read && log.index <= part->cut &&
-           (outcome = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
+           (outcome = archive_log_next_present(&log)) == ARCHIVE_LOG_ENTRY) {
         const int64_t step_ms = log_time_follow(&time, &log.current.entry);
         first_ms = first_ms == 0 ? time.stamp_ms + time.lead_ms : first_ms;
         from_ms = earlier_of(from_ms, earlier_of(first_ms - time.offset_ms, log_time_now(&time)));

@@ -380,3 +380,28 @@ bool archive_log_find_mark(struct archive *archive, const struct archive_group *
     archive_log_close(&log);
     return step != ARCHIVE_LOG_FAILED;
 }
+
+enum archive_log_step archive_log_next_present(struct archive_log *log)
+{
+    struct archive *archive = log->cursor.tree.archive;
+    struct archive_object object;
+    for (;;) {
+        while (archive_segment_next(&log->segment, &log->current)) {
+            if (log->current.entry.index > log->index) {
+                log->index = log->current.entry.index;
+                return ARCHIVE_LOG_ENTRY;
+            }
+        }
+        if (!archive_segment_list_next(&log->cursor, log->index, &object)) {
+            return log->cursor.has_failed ? ARCHIVE_LOG_FAILED : ARCHIVE_LOG_END;
+        }
+        archive_cursor_prefetch(&log->cursor, log->last_index);
+        if (!archive_segment_load_listed(&log->cursor, &log->group, &object, &log->segment)) {
+            if (!archive_is_damaged(archive)) {
+                return ARCHIVE_LOG_FAILED;
+            }
+            log->segment.entries = bytes_reader_of(slice_of(NULL, 0));
+        }
+        ARCHIVE_HINT(archive, add_progress, object.size);
+    }
+}

@@ -136,6 +136,8 @@ enum archive_log_step {
 void archive_log_begin(struct archive_log *log, struct archive *archive,
                        const struct archive_group *group, uint64_t after_index);
 enum archive_log_step archive_log_next(struct archive_log *log);
+/* As archive_log_next, but it skips gaps and damaged segments. */
+enum archive_log_step archive_log_next_present(struct archive_log *log);
 void archive_log_close(struct archive_log *log);
 /* Fails with the error for an entry that is not the mark that a point names. */
 bool archive_log_lacks_mark(struct archive_log *log);

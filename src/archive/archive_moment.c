@@ -193,34 +193,20 @@ struct omissions {
 static bool find_omission(const struct archive_moment *moment, const struct archive_group *group,
                           uint64_t index, uint64_t mark, struct omissions *out)
 {
-    struct archive *archive = moment->archive;
-    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
-    struct archive_cursor cursor;
-    struct archive_object object;
-    struct archive_segment segment = {.keeps_large = false};
-    struct archive_entry entry;
+    struct archive_log log;
     struct log_time time = {.is_known = false};
     struct log_search entries = {.until_ms = moment->until_ms};
     struct log_hit first = {.index = 0};
-    bool is_read = true;
-    bool continues = true;
-    archive_cursor_begin(&cursor, &tree, index + 1);
-    while (is_read && continues && (time.mark <= mark || log_time_now(&time) <= moment->until_ms) &&
-           archive_segment_list_next(&cursor, index, &object)) {
-        archive_cursor_prefetch(&cursor, UINT64_MAX);
-        const bool is_loaded = archive_segment_load_listed(&cursor, group, &object, &segment);
-        is_read = is_loaded || archive_is_damaged(archive);
-        ARCHIVE_HINT(archive, add_progress, object.size);
-        while (is_loaded && continues && archive_segment_next(&segment, &entry)) {
-            if (entry.entry.index > index &&
-                (continues = follow_clock(moment, moment->newest, &time, &entry.entry))) {
-                index = entry.entry.index;
-                log_search_take(&entries, &time, &entry.entry);
-                first = first.index == 0 ? entries.last : first;
-            }
-        }
+    enum archive_log_step step = ARCHIVE_LOG_ENTRY;
+    archive_log_begin(&log, moment->archive, group, index);
+    while ((bytes_left(&log.segment.entries) > 0 || time.mark <= mark ||
+            log_time_now(&time) <= moment->until_ms) &&
+           (step = archive_log_next_present(&log)) == ARCHIVE_LOG_ENTRY &&
+           follow_clock(moment, moment->newest, &time, &log.current.entry)) {
+        log_search_take(&entries, &time, &log.current.entry);
+        first = first.index == 0 ? entries.last : first;
     }
-    buf_deinit(&segment.bytes);
+    archive_log_close(&log);
     log_search_end(&entries);
     const struct log_hit *hit = &entries.hits[entries.count - (entries.count > 0)];
     if (hit->changed > first.index &&
@@ -230,7 +216,7 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
         out->groups[group->number] = group->id;
         out->hits[group->number] = *hit;
     }
-    return is_read && !cursor.has_failed;
+    return step != ARCHIVE_LOG_FAILED;
 }
 
 /* Among the points of version 0.4.0, only the log shows that one shard's clock was set back. */

@@ -70,6 +70,9 @@ bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_
     while (archive_cursor_next(&cursor, &object)) {
         if (object.detail >= oldest_set) {
             track_add_snapshot(track, &object);
+            /* After two archivers, a later snapshot may belong to an earlier set. No point can use
+             * it once the newer set is complete. */
+            oldest_set = object.detail;
         }
     }
     const struct archive_object *newest = track_newest_snapshot(track);

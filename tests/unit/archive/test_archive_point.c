@@ -1,6 +1,7 @@
 /* test_archive_point.c -- the invariants of a point, and manifests that break them. */
 #include "archive/archive_point.h"
 
+#include "archive/archive_snapshot.h"
 #include "archive/archiver_publish.h"
 #include "archive/archiver_resume.h"
 #include "lib/unit.h"
@@ -215,5 +216,20 @@ UNIT_TEST(archive_point, reading_all_manifests_lists_each_folder_about_once)
         point.time_ms += DAY_MS / 100; /* Each manifest has its own folder. */
     }
     CU_ASSERT(count_listings(&archive, MANIFESTS) < MANIFESTS + MANIFESTS / 10);
+    sim_store_deinit(&store);
+}
+
+/* A second archiver has begun set 9 at an earlier index than the first one's set 8. */
+UNIT_TEST(archive_point, a_restart_continues_with_the_newest_set_of_two_archivers)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct track track = {.durable = 30};
+    for (uint64_t i = 0; i < 2; i++) {
+        const struct archive_snapshot snapshot = {.index = 10 + 10 * i, .set = 9 - i};
+        CU_ASSERT_FATAL(archive_snapshot_put(&archive, &track.group, &snapshot));
+    }
+    CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
+    CU_ASSERT_EQUAL(resume_finish_track(&track, 0), 9);
     sim_store_deinit(&store);
 }

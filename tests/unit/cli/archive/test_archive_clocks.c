@@ -24,6 +24,7 @@ static struct shard {
     int64_t stamp_error_ms;
     int64_t clock_error_ms;
     struct buf log;
+    uint64_t stored; /* the last entry that is in the archive, or was lost; 0: none */
 } shards[SHARDS];
 static int64_t now_ms;
 static uint64_t number;
@@ -200,12 +201,21 @@ static void put_points(void)
 
 static void put_logs(void)
 {
-    for (const struct shard *shard = shards; shard < shards + SHARDS; shard++) {
+    for (struct shard *shard = shards; shard < shards + SHARDS; shard++) {
         const struct archive_group *group = &shard->track->group;
         const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, group);
-        const struct archive_span span = {2, shard->track->durable, 1, 0, 1};
+        const uint64_t start = shard->stored == 0 ? 1 : shard->stored;
+        const struct archive_span span = {start + 1, shard->track->durable, start, 0, 1};
         struct archive_object object;
         CU_ASSERT(archive_segment_put(&log, group, &span, buf_slice(&shard->log), &object));
+    }
+}
+
+static void lose_logs(void)
+{
+    for (struct shard *shard = shards; shard < shards + SHARDS; shard++) {
+        shard->stored = shard->track->durable;
+        buf_clear(&shard->log);
     }
 }
 
@@ -393,6 +403,21 @@ UNIT_TEST(archive_clocks, times_lists_a_lag_whose_punctual_mark_precedes_the_las
         run_shards(SHARDS, 1);
     }
     expect_ambiguous(points[0].clock_ms + 800);
+}
+
+UNIT_TEST(archive_clocks, times_finds_the_last_write_before_a_step_back_despite_a_gap)
+{
+    begin();
+    run(0, 0, 2);
+    lose_logs();
+    run(0, 0, 4);
+    has_writes = true;
+    run(0, 0, 1);
+    has_writes = false;
+    const int64_t written_ms = now_ms;
+    run(0, 0, 3);
+    run(-2, 0, 1);
+    expect_ambiguous(written_ms - 1500);
 }
 
 /* restore refuses such a time only if the lagging shard has a write then. */
