@@ -55,7 +55,8 @@ function scan(file,    line, part, code, in_function, in_macro, in_comment, path
                 includes[file] = includes[file] " " part[2]
                 # An earlier macro may configure the header, and libgen.h replaces basename.
                 if (macros[file] != "" || part[2] == "<libgen.h>") is_alone[file] = 1
-            } else if (part[1] == "#define") {
+            } else if (line ~ /^#undef _[A-Z]/) is_alone[file] = 1 # It configures the system headers.
+            else if (part[1] == "#define") {
                 declare(file, part[2])
                 macros[file] = macros[file] "#undef " part[2] "\n"
             }

@@ -416,9 +416,10 @@ tidy: override SIM_BUILD := build/sim
 tidy:
 	+@$(MAKE_SIM) $(PURE:%=build/sim/lib%.a)
 	tests/tidy/tidy.sh build/sim
-# Check the syntax of the programs without building them: CC=clang
+# Check the syntax of the programs without building them, as distributions harden them: CC=clang
 syntax: $(patsubst $(BUILD)/%.o,%.c,$(call objects,$(call sources,src))) | build/deps.stamp
-	@$(CC) $(CPPFLAGS) -DQUORUM_COMMIT='""' -std=c11 $(WARN) -Wno-shadow -Werror -fsyntax-only $^
+	@$(CC) $(CPPFLAGS) -DQUORUM_COMMIT='""' -std=c11 -O1 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 \
+	    $(WARN) -Wno-shadow -Werror -fsyntax-only $^
 # Fail if clang-format would change a file
 check-format:
 	@tests/tidy/format.sh

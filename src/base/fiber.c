@@ -15,6 +15,10 @@
 #include "base/assert.h"
 #include "base/mem.h"
 
+#if defined(__USE_FORTIFY_LEVEL) && __USE_FORTIFY_LEVEL > 0
+#error "compile fiber.c on its own: a system header was included before its #undef"
+#endif
+
 #if defined(__SANITIZE_ADDRESS__)
 #include <sanitizer/asan_interface.h>
 #endif
