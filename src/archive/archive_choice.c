@@ -262,6 +262,12 @@ static bool choose_time(struct choosing *choosing, struct archive_moment *moment
         moment->until_ms > moment->before.point.clock_ms) {
         out->overhang = archive_overhang_find(choosing->archive, &moment->before.point);
     }
+    if (moment->is_covered && moment->beyond_ms > 0 && out->overhang.text[0] == '\0') {
+        archive_print(choosing->archive, ARCHIVE_WARNINGS,
+                      "quorumctl: the archive ends %" PRId64 " ms before %s. Either nothing "
+                      "changed in that time, or those changes are not restored\n",
+                      moment->beyond_ms, TIME(moment->until_ms));
+    }
     if (moment->is_covered && moment->complete.point.number != 0) {
         archive_print(choosing->archive, ARCHIVE_WARNINGS,
                       "quorumctl: the newest point up to %s lacks the last writes before that "

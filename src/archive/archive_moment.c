@@ -332,6 +332,10 @@ static bool resolve(struct search *search, const struct hit *hit)
                                       !(step_back(moment) && search_log(moment, &entries)))) {
         return false;
     }
+    const struct log_hit *last = entries.count == 0 ? NULL : &entries.hits[entries.count - 1];
+    if (hit->after.point.number == 0 && (last == NULL || last->is_end)) {
+        moment->beyond_ms = last == NULL ? hit->elapsed_ms : moment->until_ms - last->time_ms;
+    }
     for (uint32_t i = 0; i < entries.count; i++) {
         moment->index = entries.hits[i].index;
         add_choice(

@@ -15,9 +15,10 @@ struct archive_moment {
     struct timed_point after;  /* number 0: there is none */
     /* The first point with all writes up to the time; number 0: before has them, or none does. */
     struct timed_point complete;
-    bool is_covered;  /* the time is in no gap, and not long after the newest point */
-    uint64_t index;   /* with one shard: the last entry that counts; otherwise 0 */
-    int64_t first_ms; /* the time of the oldest point; 0: there is none */
+    bool is_covered;   /* the time is in no gap, and not long after the newest point */
+    uint64_t index;    /* with one shard: the last entry that counts; otherwise 0 */
+    int64_t first_ms;  /* the time of the oldest point; 0: there is none */
+    int64_t beyond_ms; /* how long after the end of the archive the time is; 0: it is not */
     /* Of the oldest point or the chosen one, if its mark has no lead: it may be the error of a
      * clock. */
     int64_t doubtful_offset_ms;

@@ -53,9 +53,9 @@ void resume_after(struct tracks *tracks, const struct archive_point *newest, uin
 uint64_t resume_begin_track(struct track *track, const struct archive_point *published,
                             uint64_t oldest_set, uint64_t complete_set)
 {
-    const struct archive_part *part = archive_point_part(published, track->group.number);
-    track->cut = part != NULL && shard_id_equals(&part->group.id, &track->group.id) ? part->cut : 0;
-    /* Retention may delete the snapshots of a shard that the newest set has left out. */
+    const struct archive_part *part = archive_point_group_part(published, &track->group);
+    track->cut = part != NULL ? part->cut : 0;
+    /* Retention may delete the snapshots of a group that the newest set has left out. */
     return max_u64(oldest_set, part == NULL ? complete_set : 0);
 }
 

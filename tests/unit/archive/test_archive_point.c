@@ -233,3 +233,12 @@ UNIT_TEST(archive_point, a_restart_continues_with_the_newest_set_of_two_archiver
     CU_ASSERT_EQUAL(resume_finish_track(&track, 0), 9);
     sim_store_deinit(&store);
 }
+
+UNIT_TEST(archive_point, a_restart_uses_no_expiring_snapshot_of_a_replaced_group)
+{
+    struct track present = {.group = sound.parts[1].group};
+    struct track replaced = {.group = {.number = 2, .id = {{1}}}};
+    CU_ASSERT_EQUAL(resume_begin_track(&present, &sound, 3, 9), 3);
+    CU_ASSERT_EQUAL(resume_begin_track(&replaced, &sound, 3, 9), 9);
+    CU_ASSERT(present.cut == 7 && replaced.cut == 0);
+}

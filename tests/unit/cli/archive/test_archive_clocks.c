@@ -352,6 +352,30 @@ UNIT_TEST(archive_clocks, a_step_after_the_newest_point_refuses_no_listed_time)
     end();
 }
 
+static int64_t find_time_beyond_end(int64_t time_ms)
+{
+    struct archive_moment moment = {
+        .archive = &archive, .newest = &points[count - 1], .until_ms = time_ms};
+    CU_ASSERT(archive_moment_find(&moment) && moment.is_covered);
+    buf_deinit(&moment.choices);
+    return moment.beyond_ms;
+}
+
+UNIT_TEST(archive_clocks, a_time_shortly_after_the_end_is_recognized)
+{
+    for (uint32_t shards_count = 1; shards_count <= SHARDS; shards_count++) {
+        begin();
+        run(0, 0, 2);
+        points[0].count = points[1].count = shards_count;
+        put_logs();
+        put_points();
+        CU_ASSERT_EQUAL(find_time_beyond_end(now_ms - 1), 0);
+        CU_ASSERT_EQUAL(find_time_beyond_end(now_ms), 0);
+        CU_ASSERT_EQUAL(find_time_beyond_end(now_ms + 3000), 3000);
+        end();
+    }
+}
+
 static void expect_ambiguous(int64_t time_ms)
 {
     put_logs();
