@@ -194,10 +194,14 @@ static void drop_passed(struct tracks *tracks, struct track *track)
     size_t left = bytes_left(&reader);
     while (read_queued(&reader, &queued) && queued.mark.number < tracks->next_number) {
         note_change(tracks, track, &queued);
-        /* The newest point has formed without this shard, whose last changes need another mark. */
+        /* The newest point has formed without this shard, whose last changes need another mark.
+         * The entries before its oldest snapshot were not scanned, and may be changes too. */
+        const uint64_t changed =
+            max_u64(track->change_index, track->snapshots_count == 0 ? 0 : track->snapshots[0].key);
         if (queued.mark.number == tracks->newest.number && queued.index - 1 > track->cut &&
-            track->change_index > max_u64(track->cut, track->unmarked_index)) {
-            track->unmarked_index = max_u64(queued.index, track->change_index);
+            changed > max_u64(track->cut, track->retried_index)) {
+            track->unmarked_index = max_u64(track->unmarked_index, max_u64(queued.index, changed));
+            track->retried_index = changed;
         }
         /* If a mark is skipped, the changes before it need a new mark. */
         if (queued.mark.number > tracks->newest.number && track->change_index > track->cut) {

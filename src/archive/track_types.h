@@ -42,6 +42,7 @@ struct track {
     uint64_t replay_bytes;   /* the cost of replaying the log after the newest snapshot */
     uint64_t wanted_index;   /* a snapshot is needed at this index or later */
     uint64_t unmarked_index; /* a mark is needed after this index; 0: none is */
+    uint64_t retried_index;  /* the changes up to here have had a second mark requested */
     /* For the thread that takes snapshots. */
     bool is_reachable; /* a node with this log is known now */
     double retry_ms;

@@ -285,6 +285,18 @@ UNIT_TEST(archiver_track, the_late_mark_of_an_optional_shard_causes_no_gap)
     }
 }
 
+UNIT_TEST(archiver_track, a_shard_that_is_in_no_point_yet_gets_one_further_mark)
+{
+    begin();
+    track_note_upload(second, second->durable, 1);
+    for (uint64_t number = 2; number <= 3; number++) {
+        mark_first(number, 2);
+        mark(second, number - 1, number, 20000 * (int64_t)number);
+        CU_ASSERT(advance() == number && tracks.newest.count == 1 && advance() == 0);
+        CU_ASSERT_EQUAL(track_needs_mark(second), number == 2);
+    }
+}
+
 static void upload_command(struct track *track, int64_t stamp_ms)
 {
     uint8_t payload[ENTRY_PAYLOAD_HEADER_BYTES + BATCH_HEADER_BYTES] = {0};
