@@ -244,6 +244,21 @@ static const char *const put_sql[] = {
     "INSERT INTO rows (slot, key, type, expiry, modified, checksum, value)"
     " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"};
 
+/* state_db_add_row is for new files only. */
+static enum result insert_row(struct state_db *db, const struct state_row *row)
+{
+    sqlite_file_bind_number(db->put, 1, row->slot);
+    sqlite_file_bind_bytes(db->put, 2, row->key);
+    sqlite_file_bind_number(db->put, 3, row->type);
+    sqlite_file_bind_number(db->put, 4, (uint64_t)row->expiry_ms);
+    sqlite_file_bind_number(db->put, 5, row->modified_index);
+    sqlite_file_bind_number(db->put, 6, state_db_row_checksum(row));
+    sqlite_file_bind_bytes(db->put, 7, row->value);
+    db->totals.rows_count++;
+    db->totals.rows_sum += state_db_row_checksum(row);
+    return sqlite_file_step(&db->file, db->put, "write a row to");
+}
+
 /* As versions up to 0.2 wrote a snapshot: into the one file, by its write-ahead log. */
 static void commit_and_die(struct fixture *fixture)
 {
@@ -259,7 +274,7 @@ static void commit_and_die(struct fixture *fixture)
                    sqlite_file_configure(&db.file, 0) == RESULT_OK &&
                    sqlite_file_run(&db.file, "BEGIN IMMEDIATE", "begin") == RESULT_OK &&
                    sqlite_file_prepare(&db.file, put_sql, 1, &db.put) == RESULT_OK &&
-                   state_db_add_row(&db, &row) == RESULT_OK &&
+                   insert_row(&db, &row) == RESULT_OK &&
                    state_db_put_meta(&db, &state->meta) == RESULT_OK &&
                    sqlite_file_run(&db.file, "COMMIT", "commit") == RESULT_OK;
     if (is_done) {
