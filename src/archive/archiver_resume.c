@@ -1,6 +1,8 @@
 /* archiver_resume.c -- see archiver_resume.h. */
 #include "archive/archiver_resume.h"
 
+#include <string.h>
+
 #include "archive/archive_snapshot.h"
 #include "base/mem.h"
 #include "base/min_max.h"
@@ -59,6 +61,26 @@ uint64_t resume_begin_track(struct track *track, const struct archive_point *pub
     return max_u64(oldest_set, part == NULL ? complete_set : 0);
 }
 
+/* A suspended archiver may upload a snapshot after retention has deleted the log that follows it.
+ * A group that is not in the newest point would be read from there. */
+static bool skip_late_snapshots(struct archive *archive, struct track *track)
+{
+    while (track->cut == 0 && track->snapshots_count > 1 &&
+           track->snapshots[0].key < track->durable) {
+        struct archive_log_listing listing = {.after_index = track->snapshots[0].key,
+                                              .last_index = track->snapshots[0].key + 1};
+        if (archive_log_check_listing(archive, &track->group, &listing)) {
+            break;
+        }
+        if (!archive_is_damaged(archive)) {
+            return false;
+        }
+        memmove(track->snapshots, track->snapshots + 1,
+                --track->snapshots_count * sizeof(*track->snapshots));
+    }
+    return true;
+}
+
 bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_t oldest_set)
 {
     const struct archive_tree snapshots =
@@ -75,9 +97,12 @@ bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_
             oldest_set = object.detail;
         }
     }
+    if (cursor.has_failed || !skip_late_snapshots(archive, track)) {
+        return false;
+    }
     const struct archive_object *newest = track_newest_snapshot(track);
-    if (cursor.has_failed || newest == NULL) {
-        return !cursor.has_failed;
+    if (newest == NULL) {
+        return true;
     }
     struct archive_snapshot snapshot;
     bool is_read = archive_snapshot_load(archive, &track->group, newest, &snapshot);
