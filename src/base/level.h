@@ -202,6 +202,10 @@ enum {
     LEVEL_WIDE_MOVES = 7,
     /* Pops share their locks, and shared locks can overtake queued ones: replica/call/locks.h. */
     LEVEL_POP_LOCKS = 7,
+    /* With maxdata, commands that return a length or a size do not count as uses of the value. */
+    LEVEL_FREE_LENGTHS = 7,
+    /* A recovered target that lacks the end of a completed move records that move as cancelled. */
+    LEVEL_LOST_MOVES = 7,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,

@@ -5,8 +5,10 @@
 
 #include "base/number.h"
 #include "command/command_events.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "kv/keyspace/keyspace_uses.h"
+#include "kv/types/hash_table.h"
 
 bool command_check_string_size(struct command_context *context, uint64_t size)
 {
@@ -176,6 +178,31 @@ bool command_find_container(struct command_context *context, uint32_t argument,
     }
     *out = keyspace_item_container(context->keyspace, item);
     return true;
+}
+
+static uint64_t length_of(const struct keyspace *keyspace, const struct item *item)
+{
+    char scratch[NUMBER_INT64_BYTES];
+    if (keyspace_item_is_cold(item)) {
+        const struct item_facts facts = keyspace_item_facts(item);
+        return facts.type == VALUE_TYPE_STRING ? facts.bytes : facts.count;
+    }
+    const struct value value = keyspace_item_value(keyspace, item);
+    return value.type == VALUE_TYPE_STRING ? value_text(&value, scratch).size
+           : value.type == VALUE_TYPE_HASH
+               ? hash_table_living_count(hash_table_of_const(value.container))
+               : container_count(value.container);
+}
+
+void command_reply_length(struct command_context *context, enum value_type type)
+{
+    const struct item *item = command_find(context, 1);
+    if (item != NULL && keyspace_item_type(item) != type) {
+        command_refuse_type(context);
+    } else {
+        reply_integer(context->reply,
+                      item == NULL ? 0 : (int64_t)length_of(context->keyspace, item));
+    }
 }
 
 struct container *command_change_begin(struct command_context *context, uint32_t argument,

@@ -103,6 +103,9 @@ MUST_CHECK bool command_find_string(struct command_context *context, uint32_t ar
 MUST_CHECK bool command_find_container(struct command_context *context, uint32_t argument,
                                        enum value_type type, const struct container **out);
 
+/* Replies with the length of the string or collection at the first key, without loading it. */
+void command_reply_length(struct command_context *context, enum value_type type);
+
 /* "WRONGTYPE Operation against a key holding the wrong kind of value". */
 void command_refuse_type(struct command_context *context);
 

@@ -54,6 +54,14 @@ static bool needs_values(const struct command_context *context)
     case COMMAND_OBJECT_FREQ:
     case COMMAND_OBJECT_IDLETIME:
         return false;
+    case COMMAND_STRLEN:
+    case COMMAND_LLEN:
+    case COMMAND_HLEN:
+    case COMMAND_SCARD:
+    case COMMAND_ZCARD:
+    case COMMAND_MEMORY_USAGE:
+    case COMMAND_OBJECT_REFCOUNT:
+        return keyspace_level(context->keyspace) < LEVEL_FREE_LENGTHS;
     default:
         return context->command->key_specs != NULL;
     }

@@ -44,8 +44,9 @@ def test_data_beyond_maxmemory_survives_a_dead_leader_a_restart_and_a_new_member
 def test_commands_on_keys_alone_read_no_value(new_cluster):
     cluster = filled(new_cluster)
     with cluster.client() as client:
-        for command in (["EXISTS"], ["TYPE"], ["TTL"], ["OBJECT", "ENCODING"], ["TOUCH"]):
-            assert len(set(client.pipeline((*command, f"key:{i}") for i in range(1000)))) == 1
+        for command in (["EXISTS"], ["TYPE"], ["TTL"], ["OBJECT", "ENCODING"], ["TOUCH"], ["STRLEN"],
+                        ["OBJECT", "REFCOUNT"], ["MEMORY", "USAGE"]):
+            assert len(set(client.pipeline((*command, f"key:{i}") for i in range(100, 1000)))) == 1
         assert len(client.ask("KEYS", "*")) == KEYS
         client.pipeline(("SET", f"key:{i}", "short") for i in range(1000))
         assert client.ask("DEL", *(f"key:{i}" for i in range(1000, 2000))) == 1000

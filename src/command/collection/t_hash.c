@@ -155,10 +155,7 @@ void handle_hstrlen(struct command_context *context)
 
 void handle_hlen(struct command_context *context)
 {
-    const struct hash_table *hash = NULL;
-    if (command_find_hash(context, &hash)) {
-        reply_integer(context->reply, hash == NULL ? 0 : hash_table_living_count(hash));
-    }
+    command_reply_length(context, VALUE_TYPE_HASH);
 }
 
 void handle_hdel(struct command_context *context)

@@ -167,10 +167,7 @@ void handle_rpop(struct command_context *context)
 
 void handle_llen(struct command_context *context)
 {
-    const struct list_value *list = NULL;
-    if (command_find_list(context, 1, &list)) {
-        reply_integer(context->reply, (int64_t)command_list_count(list));
-    }
+    command_reply_length(context, VALUE_TYPE_LIST);
 }
 
 void handle_lindex(struct command_context *context)

@@ -130,10 +130,7 @@ void handle_smismember(struct command_context *context)
 
 void handle_scard(struct command_context *context)
 {
-    const struct set *set = NULL;
-    if (find_set(context, 1, &set)) {
-        reply_integer(context->reply, set_count(set));
-    }
+    command_reply_length(context, VALUE_TYPE_SET);
 }
 
 /* Replies with all members, without the header. */

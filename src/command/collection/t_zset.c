@@ -222,10 +222,7 @@ void handle_zmscore(struct command_context *context)
 
 void handle_zcard(struct command_context *context)
 {
-    const struct sorted_set *set = NULL;
-    if (command_find_zset(context, 1, &set)) {
-        reply_integer(context->reply, (int64_t)command_zset_count(set));
-    }
+    command_reply_length(context, VALUE_TYPE_ZSET);
 }
 
 static void reply_rank(struct command_context *context, bool from_highest)

@@ -4,7 +4,6 @@
 #include "command/keys/object.h"
 #include "command/rdb/dump.h"
 #include "command/value_types.h"
-#include "kv/keyspace/keyspace_cold.h"
 
 enum {
     MS_PER_SECOND = 1000,
@@ -66,21 +65,19 @@ void handle_object_idletime(struct command_context *context)
     }
 }
 
-static int64_t references_of(const struct value *value)
+static int64_t references_of(const struct keyspace *keyspace, const struct item *item)
 {
-    bool is_shared = value->encoding == VALUE_ENCODING_INT && value->integer >= 0 &&
-                     value->integer < SHARED_INTEGERS;
-    return is_shared ? SHARED_REFERENCES : 1;
+    const bool is_integer = keyspace_item_facts(item).encoding == VALUE_ENCODING_INT;
+    const int64_t integer = is_integer ? keyspace_item_value(keyspace, item).integer : -1;
+    return integer >= 0 && integer < SHARED_INTEGERS ? SHARED_REFERENCES : 1;
 }
 
 void handle_object_refcount(struct command_context *context)
 {
     const struct item *item = find_object(context);
-    if (item == NULL) {
-        return;
+    if (item != NULL) {
+        reply_integer(context->reply, references_of(context->keyspace, item));
     }
-    struct value value = keyspace_item_value(context->keyspace, item);
-    reply_integer(context->reply, references_of(&value));
 }
 
 void object_describe(const struct keyspace *keyspace, const struct item *item, int64_t now_ms,
@@ -97,8 +94,8 @@ void object_describe(const struct keyspace *keyspace, const struct item *item, i
     buf_append_format(out,
                       "Value at:%p refcount:%lld encoding:%s serializedlength:%zu lru:%lld "
                       "lru_seconds_idle:%lld",
-                      place, (long long)references_of(&value), value_encoding_name(value.encoding),
-                      buf_size(&payload) - DUMP_FRAME_BYTES,
+                      place, (long long)references_of(keyspace, item),
+                      value_encoding_name(value.encoding), buf_size(&payload) - DUMP_FRAME_BYTES,
                       (long long)((now_ms / MS_PER_SECOND - idle_s) & LRU_CLOCK_MASK),
                       (long long)idle_s);
     buf_deinit(&payload);
@@ -126,7 +123,6 @@ void handle_memory_usage(struct command_context *context)
     if (item == NULL) {
         reply_null(context->reply);
     } else {
-        keyspace_load(context->keyspace, item);
         uint64_t bytes = keyspace_key_memory(context->keyspace, context->database, item);
         reply_integer(context->reply, (int64_t)bytes);
     }

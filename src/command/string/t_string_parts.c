@@ -29,10 +29,7 @@ void handle_append(struct command_context *context)
 
 void handle_strlen(struct command_context *context)
 {
-    struct command_string string;
-    if (command_find_string(context, 1, &string)) {
-        reply_integer(context->reply, (int64_t)string.text.size);
-    }
+    command_reply_length(context, VALUE_TYPE_STRING);
 }
 
 void handle_getrange(struct command_context *context)
