@@ -276,6 +276,8 @@ void move_apply_catalog(struct replica *replica)
             outcome = shards->catalog->moves[i].outcome;
         }
     }
-    reject(replica, outcome);
+    const bool is_lost =
+        outcome == MOVE_DONE && keyspace_level(replica->keyspace) >= LEVEL_LOST_MOVES;
+    reject(replica, is_lost ? MOVE_CANCELLED : outcome);
     shard_store_state(replica);
 }
