@@ -98,6 +98,7 @@ struct server_release {
     struct release_schedule schedule;
     bool is_compacting;
     size_t seen_slab_bytes; /* slab_active_bytes when its growth was last looked at */
+    uint64_t loaded_bytes;  /* of the cold values since then that are too large for slabs */
     uint64_t urgent_cells;  /* that the running pass still owes for that growth */
     enum purge_phase phase;
     uint64_t save_until_ms; /* a purge waits for its snapshot until then */
@@ -172,6 +173,7 @@ struct server {
     uint64_t startup_bytes;           /* on the heap before any data was read */
     struct memory_measurement memory; /* the latest; all 0: no limit was found */
     uint64_t trimmed_ms;              /* when the heap was last trimmed for lack of memory */
+    uint64_t untrimmed_bytes;         /* of the cold values that were loaded since then */
     uint8_t *heap_begin;              /* where the main heap ended when the node started */
     uint64_t stop_begun_ms;           /* 0: running */
     uint64_t state_saved_index;       /* of the newest snapshot that the replica knows of */
@@ -246,6 +248,9 @@ uint64_t server_reclaim_query_bytes(const struct server *server);
  * and returns when it needs the next one, or UINT64_MAX. */
 void server_release_watch(struct server *server);
 uint64_t server_release_turn(struct server *server);
+/* A cold value of this size is loaded. Further ones wait while compaction has fallen behind. */
+void server_release_note_load(struct server *server, size_t bytes);
+bool server_release_holds_loads(const struct server *server);
 /* The host's purge_memory and is_purged (replica/host.h). */
 uint64_t server_release_purge(void *context);
 bool server_release_is_purged(void *context, uint64_t ticket);

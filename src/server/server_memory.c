@@ -152,9 +152,13 @@ static void trim_if_short(struct server *server)
     }
     queue_memory_trim_all();
     const bool is_urgent = is_tight && memory->free_bytes < memory->usable_bytes / 8;
-    if (server->loop.now_ms >=
-        server->trimmed_ms + (is_urgent ? URGENT_TRIM_INTERVAL_MS : TRIM_INTERVAL_MS)) {
+    /* The values that those loads have displaced may have left as many gaps in the heap. */
+    const bool has_loaded_much = is_tight && server->untrimmed_bytes > memory->free_bytes / 2;
+    if (has_loaded_much ||
+        server->loop.now_ms >=
+            server->trimmed_ms + (is_urgent ? URGENT_TRIM_INTERVAL_MS : TRIM_INTERVAL_MS)) {
         server->trimmed_ms = server->loop.now_ms;
+        server->untrimmed_bytes = 0;
         server_memory_trim_heap(server);
     }
 }

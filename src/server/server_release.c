@@ -103,21 +103,36 @@ static uint64_t step_at_pace(struct server *server)
     return server->loop.now_ms + (wait_us + 999) / 1000;
 }
 
-/* Begins or speeds up a pass if the slabs grow faster than the node can afford. */
+void server_release_note_load(struct server *server, size_t bytes)
+{
+    server->release.loaded_bytes += bytes > SLAB_PIECE_BYTES_MAX ? bytes : 0;
+    server->untrimmed_bytes += bytes;
+}
+
+bool server_release_holds_loads(const struct server *server)
+{
+    return server->release.urgent_cells > 0 && !replica_is_paused(server->loop.replica);
+}
+
+/* Begins or speeds up a pass if the slabs grow faster than the node can afford. Large cold values
+ * count as growth, because they cannot use the gaps that the displaced small ones leave. */
 static void watch_growth(struct server *server)
 {
     struct server_release *release = &server->release;
     size_t seen_bytes = release->seen_slab_bytes;
     size_t bytes = slab_active_bytes();
-    if (bytes >= seen_bytes && bytes < seen_bytes + GROWTH_STEP_BYTES) {
+    const uint64_t grown_bytes = minus_u64(bytes, seen_bytes) + release->loaded_bytes;
+    if (grown_bytes < GROWTH_STEP_BYTES) {
+        release->seen_slab_bytes = min_u64(bytes, seen_bytes);
         return;
     }
     release->seen_slab_bytes = bytes;
-    if (bytes < seen_bytes || !server->config->compacts_memory) {
+    release->loaded_bytes = 0;
+    if (!server->config->compacts_memory) {
         return;
     }
     look(server);
-    release->urgent_cells += release_schedule_urgent_cells(&release->schedule, bytes - seen_bytes);
+    release->urgent_cells += release_schedule_urgent_cells(&release->schedule, grown_bytes);
     if (release->urgent_cells > 0 && !release->is_compacting) {
         begin_pass(server);
     }

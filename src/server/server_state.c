@@ -170,8 +170,13 @@ static void report_rows(struct server *server)
 {
     enum { TURN_US = 1000 };
     uint64_t end_us = 0;
+    if (server_release_holds_loads(server)) {
+        state_store_leave_rows(server->state);
+        return;
+    }
     for (struct state_store_row row; state_store_take_row(server->state, &row);) {
         const struct slice value = buf_slice(&row.value);
+        server_release_note_load(server, value.size);
         if (replica_on_row_read(server->loop.replica, row.number,
                                 row.result == RESULT_OK ? &value : NULL) != RESULT_OK) {
             stop_for_row(server, row.result);
