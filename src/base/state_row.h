@@ -90,13 +90,23 @@ enum state_layout {
     STATE_LAYOUT_PACKED, /* end to end, in small pages: for single reads; from LEVEL_COLD_VALUES */
 };
 
-/* Identifies one version of a key's row. */
+/* Identifies one version of a key's row, or of the rows of its parts. Reading the latter yields
+ * them all, encoded and in order. */
 struct row_name {
     uint32_t slot;
     enum state_row_type type;
-    uint64_t modified_index;
-    struct slice key; /* borrowed */
+    uint64_t modified_index; /* with parts: none of their rows is older */
+    struct slice key;        /* borrowed */
+    uint32_t parts_slot;     /* 0: the value is in the key's row */
+    uint64_t parts_index;    /* of the last change of a part */
 };
+
+static inline bool row_name_equals(const struct row_name *a, const struct row_name *b)
+{
+    return a->slot == b->slot && a->modified_index == b->modified_index &&
+           a->parts_slot == b->parts_slot && a->parts_index == b->parts_index &&
+           slice_equals(a->key, b->key);
+}
 
 /* Appends a row. */
 void state_row_encode(const struct state_row *row, struct buf *out);

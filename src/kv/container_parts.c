@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
 /* ---- Life ---- */
 
@@ -87,6 +88,88 @@ void container_parts_moved(const struct container *container, uint32_t database_
     if (parts != NULL) {
         parts->database_slot = database_slot;
     }
+}
+
+/* ---- Dropping and loading ---- */
+
+struct dropped_parts *dropped_parts_create(const struct dropped_parts *model)
+{
+    struct dropped_parts *dropped = mem_alloc(sizeof(*dropped));
+    *dropped = *model;
+    list_push_back(&dropped->shared->dropped, &dropped->link);
+    dropped->shared->bytes += sizeof(*dropped);
+    return dropped;
+}
+
+struct dropped_parts *container_parts_drop(struct container_parts *parts)
+{
+    const struct full_container *container = parts->container;
+    ASSERT(parts->is_stored && !parts->is_orphan);
+    struct dropped_parts *dropped =
+        dropped_parts_create(&(struct dropped_parts){.shared = parts->shared,
+                                                     .slot = parts->slot,
+                                                     .database_slot = parts->database_slot,
+                                                     .modified_index = parts->modified_index,
+                                                     .oldest_index = parts->oldest_index,
+                                                     .count = (uint32_t)container->count,
+                                                     .memory_bytes = (uint32_t)container->bytes,
+                                                     .encoding = container->head.encoding});
+    parts->is_stored = false;
+    (void)container_parts_release(parts);
+    return dropped;
+}
+
+static void unlink_dropped(struct dropped_parts *dropped)
+{
+    list_remove(&dropped->link);
+    dropped->shared->bytes -= sizeof(*dropped);
+    dropped->shared = NULL;
+}
+
+void dropped_parts_release(struct dropped_parts *dropped)
+{
+    add_dead_slot(dropped->shared, dropped->slot);
+    unlink_dropped(dropped);
+}
+
+void dropped_parts_free(struct dropped_parts *dropped, bool is_loaded)
+{
+    if (dropped != NULL && dropped->shared != NULL) {
+        (is_loaded ? unlink_dropped : dropped_parts_release)(dropped);
+    }
+    mem_free(dropped);
+}
+
+struct container_parts *dropped_parts_begin_load(const struct dropped_parts *dropped,
+                                                 struct container *container,
+                                                 const struct container_type *type, uint64_t count)
+{
+    struct container_parts *parts = container_parts_create(
+        dropped->shared, dropped->slot, dropped->database_slot, container_as_full(container), type);
+    parts->modified_index = dropped->modified_index;
+    parts->oldest_index = UINT64_MAX;
+    parts->awaited = count;
+    parts->awaited_encoding = dropped->encoding;
+    return parts;
+}
+
+enum result container_parts_load(struct container_parts *parts, const struct state_row *row)
+{
+    struct full_container *container = parts->container;
+    const uint64_t before = container->count;
+    if (row->type != STATE_ROW_PART || row->key.size != sizeof(uint64_t) ||
+        parts->type->parts->restore(parts, bytes_read_u64_big_endian(row->key.bytes), row) !=
+            RESULT_OK ||
+        container->count - before > parts->awaited) {
+        return RESULT_CORRUPT;
+    }
+    parts->awaited -= container->count - before;
+    parts->modified_index = max_u64(parts->modified_index, row->modified_index);
+    parts->oldest_index = min_u64(parts->oldest_index, row->modified_index);
+    if (parts->awaited == 0) {
+        container->head.encoding = parts->awaited_encoding;
+    }
+    return RESULT_OK;
 }
 
 /* ---- Rows ---- */

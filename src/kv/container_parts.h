@@ -29,6 +29,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/list.h"
 #include "base/state_row.h"
 #include "kv/container_type.h"
 #include "kv/snapshot_window.h"
@@ -57,8 +58,9 @@ struct container_parts {
     uint32_t slot;           /* of its rows */
     uint32_t database_slot;  /* of the database its key is in */
     uint64_t modified_index; /* the greatest of all parts */
+    uint64_t oldest_index;   /* no row of its slot is older */
     uint64_t walked_in;      /* the last snapshot whose walk is past it */
-    uint64_t awaited;        /* elements that a restore has not added yet */
+    uint64_t awaited;        /* elements that a restore or a load has not added yet */
     enum value_encoding awaited_encoding;
     bool is_stored; /* the store may hold rows of its slot */
     bool is_orphan; /* its key is gone */
@@ -84,11 +86,27 @@ struct container_parts {
     uint32_t gone_capacity;
 };
 
+/* What remains in memory of a container with parts while its key is a stub
+ * (keyspace/keyspace_cold.h). The stub owns it, and it keeps the rows of its slot alive. */
+struct dropped_parts {
+    struct container_parts_shared *shared; /* NULL: its slot is dead */
+    struct list link;
+    uint32_t slot; /* these four as in struct container_parts */
+    uint32_t database_slot;
+    uint64_t modified_index;
+    uint64_t oldest_index;
+    uint32_t count;
+    uint32_t data_bytes;
+    uint32_t memory_bytes;
+    enum value_encoding encoding;
+};
+
 /* What the large containers of a keyspace share. */
 struct container_parts_shared {
     struct snapshot_window *window;
     struct container_parts *first;
     struct container_parts *walk; /* the next one to be encoded; NULL: past all */
+    struct list dropped;
     uint32_t next_slot;
     uint64_t bytes; /* of this file's structures, and of held containers */
     /* Slots whose containers are gone and whose rows the store may hold. */
@@ -116,6 +134,30 @@ bool container_parts_is_past(const struct container_parts *parts);
 
 /* Its key is in a database with another slot now. */
 void container_parts_moved(const struct container *container, uint32_t database_slot);
+
+/* ---- Dropping and loading ---- */
+
+/* Takes the parts from a container whose rows are saved, and keeps those rows. */
+struct dropped_parts *container_parts_drop(struct container_parts *parts);
+
+/* Returns a copy of the model, which is linked to its shared. */
+struct dropped_parts *dropped_parts_create(const struct dropped_parts *model);
+
+/* Its rows are dead from now on. */
+void dropped_parts_release(struct dropped_parts *dropped);
+
+/* Frees it. Its rows are dead, unless a container has taken them over. Accepts NULL. */
+void dropped_parts_free(struct dropped_parts *dropped, bool is_loaded);
+
+/* Returns the parts of a new, empty container that awaits count elements from those rows. The
+ * container takes the rows over if the caller sets is_stored. */
+struct container_parts *dropped_parts_begin_load(const struct dropped_parts *dropped,
+                                                 struct container *container,
+                                                 const struct container_type *type, uint64_t count);
+
+/* Adds the elements of a part's row. Rows come by ascending number, and are untrusted. */
+MUST_CHECK enum result container_parts_load(struct container_parts *parts,
+                                            const struct state_row *row);
 
 /* ---- For dense_parts.c, list_parts.c and stream_parts.c ---- */
 

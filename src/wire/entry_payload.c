@@ -129,6 +129,18 @@ uint64_t entry_header_spare_mb(const struct entry_header *header)
     return decode_spare(header->seed >> SPARE_SHIFT & SPARE_CODE_MAX);
 }
 
+enum { WEIGHS_LONG_BIT = 1 << 25 };
+
+void entry_header_set_weighs_long(struct entry_header *header, bool weighs)
+{
+    header->seed = (header->seed & ~(uint64_t)WEIGHS_LONG_BIT) | (weighs ? WEIGHS_LONG_BIT : 0);
+}
+
+bool entry_header_weighs_long(const struct entry_header *header)
+{
+    return (header->seed & WEIGHS_LONG_BIT) != 0;
+}
+
 static uint16_t shorten(uint64_t number)
 {
     uint64_t exponent = 0;

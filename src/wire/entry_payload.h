@@ -12,7 +12,8 @@
  *       16    8  seed for random commands, set by the leader. If its high 30 bits are a hash of the
  *                stamp and the other bits, its low 10 bits are lead_ms. Version 0.4.0 accepts no
  *                other change to the header, and its archiver reads the entries of every level.
- *                For the same reason, values_rule uses bits 10 to 14, and spare_mb bits 15 to 24
+ *                For the same reason, values_rule uses bits 10 to 14, spare_mb bits 15 to 24, and
+ *                weighs_long bit 25
  *       24       batches_count batches
  * Batch:
  *        0    8  origin: the node whose clients sent the commands
@@ -100,6 +101,9 @@ uint64_t entry_header_values_rule(const struct entry_header *header);
  * bits, and is rounded down. */
 void entry_header_set_spare_mb(struct entry_header *header, uint64_t megabytes);
 uint64_t entry_header_spare_mb(const struct entry_header *header);
+/* Whether the rules count long collections, in entries with a values_rule above 0. */
+void entry_header_set_weighs_long(struct entry_header *header, bool weighs);
+bool entry_header_weighs_long(const struct entry_header *header);
 
 /* The hashes of the members' states that the leader has heard of: each node compares its own. */
 struct entry_check {

@@ -122,6 +122,18 @@ bool lab_image_find(const struct lab_image *image, struct state_row *row)
     return found;
 }
 
+void lab_image_read_slot(const struct lab_image *image, uint32_t slot, uint64_t oldest_index,
+                         struct buf *out)
+{
+    bool found = false;
+    for (uint32_t at = image_find(image, &(struct state_row){.slot = slot}, &found);
+         at < image->rows_count && lab_image_row(image, at).slot == slot; at++) {
+        if (lab_image_row(image, at).modified_index >= oldest_index) {
+            buf_append_slice(out, blob_slice(image->rows[at]));
+        }
+    }
+}
+
 static void image_remove_slot(struct lab_image *image, uint32_t slot)
 {
     struct state_row first = {.slot = slot};

@@ -10,6 +10,7 @@
 #include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/apply/metering.h"
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "replica/settings/settings.h"
@@ -239,7 +240,9 @@ struct lab_common lab_common_of(const struct replica *replica)
     prng_init(&prng, replica->applied_index);
     const struct item *item = keyspace_random_item(replica->keyspace, 0, &prng);
     /* Nodes must also agree on the weight of the value, whether it is hot, cold or restored. */
+    keyspace_weigh_long(replica->keyspace, true);
     const uint64_t weight = item == NULL ? 0 : keyspace_item_weight(replica->keyspace, item);
+    metering_use_values_rule((struct replica *)(uintptr_t)replica, replica->metering->values_rule);
     return (struct lab_common){.state_hash = keyspace_state_hash(replica->keyspace),
                                .data_bytes = keyspace_data_bytes(replica->keyspace),
                                .random_key =

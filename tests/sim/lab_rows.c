@@ -47,11 +47,15 @@ void lab_rows_order(void *context, uint64_t number, const struct row_name *name,
     row->name.key = blob_slice(row->key);
 }
 
-static bool find(const struct lab_node *node, const struct row_name *name, struct slice *value)
+static bool find(const struct lab_node *node, const struct row_name *name, struct buf *value)
 {
+    if (name->parts_slot != 0) {
+        lab_image_read_slot(&node->state.saved, name->parts_slot, name->modified_index, value);
+        return buf_size(value) > 0;
+    }
     struct state_row row = {.slot = name->slot, .key = name->key};
     const bool is_found = lab_image_find(&node->state.saved, &row);
-    *value = row.value;
+    buf_append_slice(value, row.value);
     return is_found && row.modified_index == name->modified_index && row.type == name->type;
 }
 
@@ -66,10 +70,8 @@ void lab_rows_read(void *context, const struct row_name *name, struct buf *out)
         lab_fail(node->lab, "node %u has blocked its event loop to read %.*s", node->number + 1,
                  (int)name->key.size, (const char *)name->key.bytes);
     }
-    struct slice value;
-    const bool is_found = find(node, name, &value);
+    const bool is_found = find(node, name, out);
     ASSERT(is_found);
-    buf_append_slice(out, value);
 }
 
 uint64_t lab_rows_due_ms(const struct lab_rows *rows)
@@ -90,10 +92,11 @@ bool lab_rows_complete(struct lab_node *node)
             continue;
         }
         rows->pending[i] = rows->pending[--rows->count];
-        struct slice value;
+        struct buf bytes = {0};
         /* A node whose crash is planned anyway may end this way instead. */
         const bool is_damaged = node->state.crash_at != 0 && prng_below(&rows->prng, 2) == 0;
-        const bool is_read = find(node, &row.name, &value) && !is_damaged;
+        const bool is_read = find(node, &row.name, &bytes) && !is_damaged;
+        const struct slice value = buf_slice(&bytes);
         const enum result result =
             replica_on_row_read(node->replica, row.number, is_read ? &value : NULL);
         if (result != RESULT_OK && !is_damaged) {
@@ -101,6 +104,7 @@ bool lab_rows_complete(struct lab_node *node)
                      node->number + 1, (int)row.name.key.size, (const char *)row.name.key.bytes);
         }
         blob_release(row.key);
+        buf_deinit(&bytes);
         if (result != RESULT_OK) {
             return false;
         }

@@ -10,6 +10,7 @@
 #include "cli/import/import_entries.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_cold.h"
+#include "kv/types/container_types.h"
 
 /* All figures are bytes, except the counts. Those of tables and trees are averages. */
 enum {
@@ -53,7 +54,6 @@ enum {
     CONSUMER = 92,
     CONSUMER_IN_USE = 52, /* more for a consumer with pending entries */
     PENDING_ENTRY = 58,
-    WHOLE_CONTAINER_MAX = 256 * 1024, /* a larger one has parts, and stays in memory */
 };
 
 /* What the elements of a value take in each form that it may have. */
@@ -213,7 +213,8 @@ struct footprint import_footprint(const struct import_rdb_item *item, bool has_m
         const uint64_t key = key_bytes(item, ITEM_POINTER);
         const uint64_t whole = key + container_memory(item->module);
         return (struct footprint){
-            has_maxdata && container_parts_of(item->module) == NULL ? key : whole, whole};
+            has_maxdata && container_data_bytes(item->module) <= COLD_VALUE_BYTES_MAX ? key : whole,
+            whole};
     }
     enum rdb_kind kind = rdb_kind_of(item->type);
     struct value_sums sums = {.elements = {.kind = kind, .is_frugal = has_maxdata},
@@ -225,9 +226,8 @@ struct footprint import_footprint(const struct import_rdb_item *item, bool has_m
     uint64_t outside = outside_bytes(&sums.elements, item);
     uint64_t inside = outside > 0 ? ITEM_POINTER : sums.elements.tokens - 1;
     uint64_t bytes = key_bytes(item, inside) + outside;
-    const uint64_t most = kind == RDB_KIND_STRING ? COLD_VALUE_BYTES_MAX : WHOLE_CONTAINER_MAX;
     const bool is_droppable = has_maxdata && kind != RDB_KIND_STREAM && sums.times.count == 0 &&
-                              outside >= COLD_VALUE_BYTES_MIN && outside <= most;
+                              outside >= COLD_VALUE_BYTES_MIN && outside <= COLD_VALUE_BYTES_MAX;
     const uint64_t least = is_droppable ? sums.elements.row / COLD_ROW_DIVISOR : 0;
     if (sums.times.count > 0) {
         bytes += FIELD_TIMES + item->key.size + hash_or_set_bytes(&sums.times);

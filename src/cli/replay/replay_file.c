@@ -124,7 +124,7 @@ static void read_row(void *context, const struct row_name *name, struct buf *out
                                           &(struct state_span){.path = path}, name, out);
         }
     }
-    if (result != RESULT_OK) {
+    if (state_reader_conclude(result, out) != RESULT_OK) {
         logger_log(LOGGER_ERROR,
                    "a value that was saved beside %s cannot be read back; check that disk, and run "
                    "the command again",

@@ -151,6 +151,7 @@ void garbage_add_item(struct garbage *garbage, struct item *item)
     if (container != NULL) {
         garbage_add_container(garbage, container);
     }
+    dropped_parts_free(item_dropped_parts(item), false);
     item_free_shell(item);
 }
 

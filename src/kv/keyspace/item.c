@@ -5,6 +5,7 @@
 #include "base/cell.h"
 #include "base/limits.h"
 #include "base/pause.h"
+#include "kv/container_parts.h"
 #include "kv/types/container_types.h"
 
 _Static_assert(VALUE_TYPE_COUNT <= 16, "an item has four bits for its type");
@@ -167,6 +168,37 @@ struct item *item_create_container(struct slice key, struct container *container
     return create_pointing(key, container->type, container, is_volatile);
 }
 
+static void set_dropped_parts(struct item *item, const struct dropped_parts *dropped)
+{
+    set_word(item, (const uint8_t *)dropped + 1);
+    item_set_flag(item, ITEM_HAS_DROPPED_PARTS, true);
+}
+
+struct item *item_create_stub(struct slice key, enum value_type type, struct dropped_parts *dropped,
+                              bool is_volatile)
+{
+    struct item *item = create_pointing(key, type, NULL, is_volatile);
+    set_dropped_parts(item, dropped);
+    return item;
+}
+
+struct dropped_parts *item_dropped_parts(const struct item *item)
+{
+    uint8_t *word = NULL;
+    if (!item_has_flag(item, ITEM_HAS_DROPPED_PARTS)) {
+        return NULL;
+    }
+    memcpy(&word, item->body + item_word_offset(item), sizeof(word));
+    return (struct dropped_parts *)(void *)(word - 1);
+}
+
+void item_load_parts(struct item *item, struct container *container)
+{
+    container_parts_of(container)->is_stored = true;
+    dropped_parts_free(item_dropped_parts(item), true);
+    item_set_container(item, container);
+}
+
 struct item *item_remake(struct item *item, struct slice key, bool is_volatile)
 {
     struct item header = *item;
@@ -203,6 +235,7 @@ static void free_value(struct item *item)
         cell_free(box, item_box_bytes(box));
     }
     container_free(item_container(item));
+    dropped_parts_free(item_dropped_parts(item), false);
 }
 
 void item_free(struct item *item)
@@ -298,6 +331,11 @@ struct item_facts item_facts(const struct item *item)
                                .encoding = (enum value_encoding)item->encoding};
     if (!item->is_boxed) {
         facts.bytes = item->encoding == VALUE_ENCODING_INT ? 0 : item->inline_size;
+    } else if (item_has_flag(item, ITEM_HAS_DROPPED_PARTS)) {
+        const struct dropped_parts *dropped = item_dropped_parts(item);
+        facts.encoding = dropped->encoding;
+        facts.count = dropped->count;
+        facts.bytes = dropped->data_bytes;
     } else if (item_is_stub(item)) {
         uint64_t word;
         memcpy(&word, item->body + item_word_offset(item), sizeof(word));
@@ -323,13 +361,26 @@ void item_make_stub(struct item *item)
     const uint64_t word = 1 | (uint64_t)facts.encoding << STUB_ENCODING_SHIFT |
                           facts.count << STUB_COUNT_SHIFT | facts.bytes << STUB_BYTES_SHIFT |
                           (memory <= STUB_MEMORY_MAX ? memory : 0) << STUB_MEMORY_SHIFT;
+    struct container_parts *parts = item_parts(item);
+    struct dropped_parts *dropped = parts == NULL ? NULL : container_parts_drop(parts);
+    /* Other code must not see the item while its container is half freed. */
+    struct pause_scope *scope = pause_enter(NULL);
     free_value(item);
-    memcpy(word_at(item), &word, sizeof(word));
+    (void)pause_enter(scope);
+    if (dropped == NULL) {
+        memcpy(word_at(item), &word, sizeof(word));
+    } else {
+        dropped->data_bytes = (uint32_t)facts.bytes;
+        set_dropped_parts(item, dropped);
+    }
 }
 
 uint64_t item_dropped_memory(const struct item *item)
 {
     uint64_t word = 0;
+    if (item_has_flag(item, ITEM_HAS_DROPPED_PARTS)) {
+        return item_dropped_parts(item)->memory_bytes;
+    }
     if (item_is_stub(item)) {
         memcpy(&word, item->body + item_word_offset(item), sizeof(word));
     }
@@ -353,10 +404,17 @@ struct container *item_container(const struct item *item)
     return item->type == VALUE_TYPE_STRING ? NULL : pointer_of(item);
 }
 
+struct container_parts *item_parts(const struct item *item)
+{
+    const struct container *container = item_container(item);
+    return container == NULL ? NULL : container_parts_of(container);
+}
+
 void item_set_container(struct item *item, struct container *container)
 {
     ASSERT(item->type == container->type);
     set_word(item, container);
+    item_set_flag(item, ITEM_HAS_DROPPED_PARTS, false);
 }
 
 struct item_box *item_box(const struct item *item)

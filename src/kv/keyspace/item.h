@@ -13,7 +13,8 @@
  * place. 16 bytes of key and 32 of value take 64 bytes.
  *
  * A boxed item whose value was dropped is a stub (keyspace_cold.h). Its word has the lowest bit
- * set, and holds the facts of the value. It has neither a box nor a container.
+ * set, and holds the facts of the value, or points to a struct dropped_parts that has them. It has
+ * neither a box nor a container.
  *
  * Items never move by themselves: whoever needs another layout makes another item and puts it in
  * the place of the old one (table and heap).
@@ -51,9 +52,12 @@ _Static_assert(VALUE_ENCODING_HASHTABLE < 8, "an item has three bits for the enc
 enum item_flag {
     ITEM_IS_LOOSE = 1, /* its value is counted as one that can be dropped */
     ITEM_IS_NEW = 2,   /* its value was loaded since the sweep last saw it */
+    ITEM_HAS_DROPPED_PARTS = 4,
 };
 
 struct container;
+struct container_parts;
+struct dropped_parts;
 
 struct __attribute__((packed, aligned(4))) item_volatile {
     int64_t expiry_ms;
@@ -75,6 +79,10 @@ struct item *item_create_boxed(struct slice key, struct item_box *box, bool is_v
 
 /* As item_create for a container, which it takes over. */
 struct item *item_create_container(struct slice key, struct container *container, bool is_volatile);
+
+/* As item_create for the stub of a value with parts. It takes ownership of dropped. */
+struct item *item_create_stub(struct slice key, enum value_type type, struct dropped_parts *dropped,
+                              bool is_volatile);
 
 /* Returns an item with the same contents under another key or with another volatility, taking over
  * the box or container. The old one is an empty shell: free it with item_free_shell. */
@@ -113,6 +121,12 @@ void item_make_stub(struct item *item);
 /* The memory that a stub's value took when it was dropped; 0 for any other item. */
 uint64_t item_dropped_memory(const struct item *item);
 
+/* NULL: it is no stub, or its value has no parts. */
+struct dropped_parts *item_dropped_parts(const struct item *item);
+
+/* Gives such a stub a container from dropped_parts_begin_load, which takes over the rows. */
+void item_load_parts(struct item *item, struct container *container);
+
 /* Gives the stub of a string its box. */
 void item_set_box(struct item *item, struct item_box *box);
 
@@ -121,6 +135,9 @@ uint64_t item_data_bytes(const struct item *item);
 
 /* The container, or NULL if it is a string or a stub. */
 struct container *item_container(const struct item *item);
+
+/* The parts of its container, or NULL. */
+struct container_parts *item_parts(const struct item *item);
 
 /* Makes an item that has a container point at it in its new place. */
 void item_set_container(struct item *item, struct container *container);

@@ -70,8 +70,9 @@ bool keyspace_change_end(struct keyspace_change *change)
     struct container *container = item_container(change->item);
     const struct full_container *full = container_as_full(container);
     bool is_removed = full->count == 0 || change->is_emptied;
+    const bool has_changed = full->changes > 0;
     const bool was_saved =
-        full->changes > 0 && !keyspace_is_fresh(keyspace, change->database, change->item);
+        has_changed && !keyspace_is_fresh(keyspace, change->database, change->item);
     keyspace_resize_data(keyspace, &keyspace->databases[change->database],
                          change->data_bytes_before, container_data_bytes(container));
     keyspace->steps += full->changes * container_change_steps(container->type);
@@ -81,7 +82,7 @@ bool keyspace_change_end(struct keyspace_change *change)
     if (keyspace->section != NULL) {
         journal_end_change(keyspace);
     }
-    if (full->changes > 0) {
+    if (has_changed) {
         struct value value = {
             .type = container->type, .encoding = container->encoding, .container = container};
         struct mutation mutation = {.kind = MUTATION_ELEMENTS,
@@ -114,10 +115,13 @@ bool keyspace_change_end(struct keyspace_change *change)
     keyspace->databases[change->database].memory.item_bytes += bytes - change->bytes_before;
     keyspace->spare_bytes -= grown < keyspace->spare_bytes ? grown : keyspace->spare_bytes;
     if (!is_removed) {
-        large_containers_watch(&keyspace->large, keyspace->databases[change->database].slot,
-                               container);
+        /* Without a change, the key would keep its row, and no row would name the new parts. */
+        if (has_changed) {
+            large_containers_watch(&keyspace->large, keyspace->databases[change->database].slot,
+                                   container);
+        }
         cold_count(keyspace, &keyspace->databases[change->database], change->item);
-        cold_note_unsaved(keyspace, change->item, was_saved ? bytes : grown);
+        (was_saved ? cold_note_changed : cold_note_unsaved)(keyspace, change->item, grown);
         return true;
     }
     struct spot spot = keyspace_spot(keyspace, change->database, change->key);

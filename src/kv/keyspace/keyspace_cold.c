@@ -56,7 +56,6 @@ static bool is_loose(const struct keyspace *keyspace, const struct item *item)
         return item_box(item)->size <= COLD_VALUE_BYTES_MAX;
     }
     return container->type != VALUE_TYPE_STREAM && !item_is_timed(item) &&
-           container_parts_of(container) == NULL &&
            (container_memory(container) >= COLD_VALUE_BYTES_MIN
                 ? keyspace_item_loadable_bytes(item) > 0
                 : keyspace->cold.drops_small);
@@ -96,11 +95,14 @@ void cold_count(struct keyspace *keyspace, struct database *database, struct ite
     if (item_is_stub(item)) {
         memory->cold_keys++;
         memory->cold_bytes += item_dropped_memory(item);
+        memory->cold_parts_bytes +=
+            item_dropped_parts(item) == NULL ? 0 : item_dropped_memory(item);
         keyspace->cold.has_stubs = true;
         keyspace->cold.coolings++;
     } else if (database < &keyspace->databases[LIMIT_DATABASES] && is_loose(keyspace, item)) {
         item_set_flag(item, ITEM_IS_LOOSE, true);
         memory->loose_bytes += item_value_memory(item);
+        memory->loose_parts_bytes += item_parts(item) == NULL ? 0 : item_value_memory(item);
     }
     memory->row_surcharge += row_surcharge_of(item);
 }
@@ -112,9 +114,41 @@ void cold_uncount(struct database *database, struct item *item)
     if (item_is_stub(item)) {
         memory->cold_keys--;
         memory->cold_bytes -= item_dropped_memory(item);
+        memory->cold_parts_bytes -=
+            item_dropped_parts(item) == NULL ? 0 : item_dropped_memory(item);
     } else if (item_has_flag(item, ITEM_IS_LOOSE)) {
         item_set_flag(item, ITEM_IS_LOOSE, false);
         memory->loose_bytes -= item_value_memory(item);
+        memory->loose_parts_bytes -= item_parts(item) == NULL ? 0 : item_value_memory(item);
+    }
+}
+
+void keyspace_spare_parts(struct keyspace *keyspace, bool spares)
+{
+    keyspace->cold.spares_parts = spares;
+}
+
+static bool is_spared(const struct keyspace *keyspace, const struct item *item)
+{
+    return keyspace->cold.spares_parts && item_parts(item) != NULL;
+}
+
+static void count_unsaved(struct keyspace *keyspace, const struct item *item, uint64_t bytes)
+{
+    struct cold_state *cold = &keyspace->cold;
+    cold->unsaved.bytes += bytes;
+    cold->unsaved.parts_bytes += item_parts(item) == NULL ? 0 : bytes;
+    cold->traffic_bytes += is_spared(keyspace, item) ? 0 : bytes;
+}
+
+void cold_note_changed(struct keyspace *keyspace, const struct item *item, uint64_t grown_bytes)
+{
+    if (item_parts(item) == NULL) {
+        cold_note_unsaved(keyspace, item, item_memory(item));
+    } else if (item_has_flag(item, ITEM_IS_LOOSE)) {
+        /* It stays in memory until the next snapshot, but only its growth needs room now. */
+        count_unsaved(keyspace, item, minus_u64(item_value_memory(item), grown_bytes));
+        cold_note_unsaved(keyspace, item, grown_bytes);
     }
 }
 
@@ -124,8 +158,7 @@ void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint6
     if (!item_has_flag(item, ITEM_IS_LOOSE)) {
         return;
     }
-    cold->unsaved_bytes += bytes;
-    cold->traffic_bytes += bytes;
+    count_unsaved(keyspace, item, bytes);
     cold->written_bytes += bytes;
     /* An entry's further writes count as loads, so that saved values make room for them at once. */
     if (cold->written_bytes > ORDINARY_ENTRY_BYTES && cold->loader != NULL) {
@@ -136,14 +169,17 @@ void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint6
 
 void cold_begin_snapshot(struct keyspace *keyspace)
 {
-    keyspace->cold.saving_bytes = keyspace->cold.unsaved_bytes;
-    keyspace->cold.unsaved_bytes = 0;
+    keyspace->cold.saving = keyspace->cold.unsaved;
+    keyspace->cold.unsaved = (struct unsaved_values){0};
 }
 
 void cold_end_snapshot(struct keyspace *keyspace, bool is_saved)
 {
-    keyspace->cold.unsaved_bytes += is_saved ? 0 : keyspace->cold.saving_bytes;
-    keyspace->cold.saving_bytes = 0;
+    if (!is_saved) {
+        keyspace->cold.unsaved.bytes += keyspace->cold.saving.bytes;
+        keyspace->cold.unsaved.parts_bytes += keyspace->cold.saving.parts_bytes;
+    }
+    keyspace->cold.saving = (struct unsaved_values){0};
     keyspace->cold.idle_rounds = 0;
 }
 
@@ -152,13 +188,21 @@ struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace)
     const struct cold_state *cold = &keyspace->cold;
     struct cold_figures figures = {
         .lookups = cold->lookups, .drops = cold->drops, .loads = cold->loads};
+    uint64_t loose_parts_bytes = 0;
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
         const struct database_memory *memory = &keyspace->databases[i].memory;
+        loose_parts_bytes += memory->loose_parts_bytes;
+        figures.parts_bytes += memory->loose_parts_bytes + memory->cold_parts_bytes;
         figures.loose_bytes += memory->loose_bytes;
         figures.cold_keys += memory->cold_keys;
         figures.cold_bytes += memory->cold_bytes;
     }
-    figures.unsaved_bytes = min_u64(cold->unsaved_bytes + cold->saving_bytes, figures.loose_bytes);
+    const uint64_t parts_bytes = cold->unsaved.parts_bytes + cold->saving.parts_bytes;
+    const uint64_t other_bytes = cold->unsaved.bytes + cold->saving.bytes - parts_bytes;
+    figures.spared_bytes = cold->spares_parts ? min_u64(parts_bytes, loose_parts_bytes) : 0;
+    figures.unsaved_bytes =
+        min_u64(other_bytes + (cold->spares_parts ? figures.spared_bytes : parts_bytes),
+                figures.loose_bytes);
     return figures;
 }
 
@@ -209,7 +253,7 @@ uint64_t keyspace_item_saved_bytes(const struct keyspace *keyspace, const struct
     if (item_is_stub(item)) {
         return item_dropped_memory(item);
     }
-    return item->is_boxed && item_has_flag(item, ITEM_IS_LOOSE) &&
+    return item_has_flag(item, ITEM_IS_LOOSE) && !is_spared(keyspace, item) &&
                    item->modified_index < keyspace->snapshot.fresh_index
                ? item_value_memory(item)
                : 0;
@@ -218,7 +262,7 @@ uint64_t keyspace_item_saved_bytes(const struct keyspace *keyspace, const struct
 /* All of these figures are part of the replicated behaviour. */
 uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item *item)
 {
-    enum { PINNED_COUNT = 1024, PACK_BYTES = 16, RECORD_BYTES = 3, TABLE_DIVISOR = 4 };
+    enum { SHORT_COUNT_MAX = 1024, PACK_BYTES = 16, RECORD_BYTES = 3, TABLE_DIVISOR = 4 };
     const uint64_t bytes = keyspace_item_loadable_bytes(item);
     if (bytes == 0 || keyspace_level(keyspace) < LEVEL_DATA_SIZES || !is_collection(item)) {
         return bytes;
@@ -230,7 +274,13 @@ uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item
             ? container_types[facts.type].element_bytes / TABLE_DIVISOR
             : RECORD_BYTES;
     const uint64_t weight = PACK_BYTES + text_bytes_of(&facts) + facts.count * each;
-    return weight < COLD_VALUE_BYTES_MIN || facts.count > PINNED_COUNT ? 0 : min_u64(weight, bytes);
+    const bool is_exempt = facts.count > SHORT_COUNT_MAX && !keyspace->cold.weighs_long;
+    return weight < COLD_VALUE_BYTES_MIN || is_exempt ? 0 : min_u64(weight, bytes);
+}
+
+void keyspace_weigh_long(struct keyspace *keyspace, bool weighs)
+{
+    keyspace->cold.weighs_long = weighs;
 }
 
 uint64_t keyspace_altered_bytes(const struct keyspace *keyspace)
@@ -286,6 +336,15 @@ void cold_begin_change(struct keyspace *keyspace, const struct spot *spot)
 
 static struct row_name name_of(const struct database *database, const struct item *stub)
 {
+    const struct dropped_parts *dropped = item_dropped_parts(stub);
+    if (dropped != NULL) {
+        return (struct row_name){.slot = database->slot,
+                                 .type = container_types[stub->type].large_row,
+                                 .modified_index = dropped->oldest_index,
+                                 .key = item_key(stub),
+                                 .parts_slot = dropped->slot,
+                                 .parts_index = dropped->modified_index};
+    }
     return (struct row_name){.slot = database->slot,
                              .type = stub->type == VALUE_TYPE_STRING
                                          ? STATE_ROW_STRING
@@ -294,10 +353,47 @@ static struct row_name name_of(const struct database *database, const struct ite
                              .key = item_key(stub)};
 }
 
-/* Gives a stub its value. False: the bytes are not those of that value. */
-static bool fill(const struct keyspace *keyspace, struct item *stub, struct slice bytes)
+/* Builds the container of a stub from the rows of its parts. Returns NULL if they are not those of
+ * that value. The container does not own the rows yet. */
+static struct container *assemble(const struct keyspace *keyspace, const struct item *stub,
+                                  struct slice rows)
+{
+    const struct dropped_parts *dropped = item_dropped_parts(stub);
+    struct container *container =
+        container_create(stub->type, keyspace->databases[0].dict.hash_seed);
+    struct container_parts *parts =
+        dropped_parts_begin_load(dropped, container, &container_types[stub->type], dropped->count);
+    struct bytes_reader reader = bytes_reader_of(rows);
+    struct state_row row;
+    bool is_sound = true;
+    while (is_sound && bytes_left(&reader) > 0) {
+        is_sound = state_row_decode(&reader, &row) == RESULT_OK &&
+                   container_parts_load(parts, &row) == RESULT_OK;
+    }
+    if (is_sound && parts->awaited == 0 && container_data_bytes(container) == dropped->data_bytes) {
+        return container;
+    }
+    (void)container_parts_release(parts);
+    container_free(container);
+    return NULL;
+}
+
+/* Gives a stub its value. False: the bytes are not those of that value. The copy of a stub gets a
+ * container without parts, and leaves the rows to the original. */
+static bool fill(const struct keyspace *keyspace, struct item *stub, struct slice bytes,
+                 bool is_copy)
 {
     const struct item_facts facts = item_facts(stub);
+    if (item_dropped_parts(stub) != NULL) {
+        struct container *container = assemble(keyspace, stub, bytes);
+        if (container != NULL && is_copy) {
+            (void)container_parts_release(container_parts_of(container));
+            item_set_container(stub, container);
+        } else if (container != NULL) {
+            item_load_parts(stub, container);
+        }
+        return container != NULL;
+    }
     if (stub->type == VALUE_TYPE_STRING) {
         if (bytes.size != facts.bytes) {
             return false;
@@ -326,7 +422,7 @@ static enum result install(struct keyspace *keyspace, struct database *database,
 {
     struct pause_scope *scope = pause_enter(NULL);
     keyspace_uncount_item(keyspace, database, stub);
-    const bool is_filled = fill(keyspace, stub, bytes);
+    const bool is_filled = fill(keyspace, stub, bytes, false);
     keyspace_count_item(keyspace, database, stub);
     (void)pause_enter(scope);
     item_set_flag(stub, ITEM_IS_NEW, true);
@@ -348,7 +444,11 @@ enum result keyspace_install(struct keyspace *keyspace, const struct row_name *n
     }
     const struct spot spot = keyspace_spot(keyspace, number, name->key);
     struct item *item = spot.link == NULL ? NULL : *spot.link;
-    if (item == NULL || !item_is_stub(item) || item->modified_index != name->modified_index) {
+    if (item == NULL || !item_is_stub(item)) {
+        return RESULT_OK;
+    }
+    const struct row_name present = name_of(spot.database, item);
+    if (!row_name_equals(name, &present)) {
         return RESULT_OK;
     }
     return value == NULL ? RESULT_CORRUPT : install(keyspace, spot.database, item, *value);
@@ -415,7 +515,7 @@ struct item *cold_read_copy(const struct keyspace *keyspace, const struct databa
     struct buf value = {0};
     loader->read(loader->context, &name, true, &value);
     struct item *copy = item_remake((struct item *)(uintptr_t)stub, name.key, false);
-    const bool is_filled = fill(keyspace, copy, buf_slice(&value));
+    const bool is_filled = fill(keyspace, copy, buf_slice(&value), true);
     ASSERT(is_filled);
     buf_deinit(&value);
     return copy;

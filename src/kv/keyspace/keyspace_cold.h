@@ -5,7 +5,7 @@
  *
  * Invariant: the state files have a stub's row, with the same slot, key and modification index. So
  * a value is dropped only if a saved snapshot has it, and neither the undo journal nor the next
- * snapshot needs it.
+ * snapshot needs it. A value with parts (kv/container_parts.h) is dropped and loaded as a whole.
  *
  * keyspace_item_value, keyspace_item_container and every change of a value load a stub themselves.
  * They pause for that where keyspace_allow_waits permits it, and block the thread elsewhere. Code
@@ -50,8 +50,8 @@ struct loader {
     void (*wait)(void *context);
     /* Whether other code has paused, and may have borrowed values. */
     bool (*is_suspended)(void *context);
-    /* Appends the value of a row at once. The process ends if that fails. is_for_digest: the caller
-     * hashes all keys, which blocks in any case. */
+    /* Reads a value at once into an empty buffer. The process ends if that fails. is_for_digest:
+     * the caller hashes all keys, which blocks in any case. */
     void (*read)(void *context, const struct row_name *name, bool is_for_digest, struct buf *out);
 };
 
@@ -123,11 +123,17 @@ void keyspace_make_room_for(struct keyspace *keyspace, uint64_t bytes,
 /* For a keyspace that is being restored: rows beyond this much memory become stubs. */
 void keyspace_restore_cold(struct keyspace *keyspace, uint64_t bytes_max);
 
+/* Says whether all values with parts would fit into memory together. Changing them then needs no
+ * early snapshot, and no write has to wait for one. */
+void keyspace_spare_parts(struct keyspace *keyspace, bool spares);
+
 /* ---- Figures ---- */
 
 struct cold_figures {
     uint64_t loose_bytes; /* the memory of values that can be dropped, now or once they are saved */
     uint64_t unsaved_bytes; /* an upper bound on the part of that which no snapshot has yet */
+    uint64_t spared_bytes;  /* the part of that which keyspace_spare_parts exempts */
+    uint64_t parts_bytes;   /* the memory of all droppable values with parts, if they were hot */
     uint64_t cold_keys;
     uint64_t cold_bytes; /* the memory that their values took */
     uint64_t lookups;    /* by reads and writes, that have found a key */
@@ -163,6 +169,10 @@ uint64_t keyspace_item_saved_bytes(const struct keyspace *keyspace, const struct
 /* An estimate of a value's memory that is equal on all nodes; 0 if no node can drop the value.
  * Below LEVEL_DATA_SIZES it is keyspace_item_loadable_bytes. */
 uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item *item);
+
+/* Says whether collections of over 1,024 elements have a weight. They have none at first. All
+ * nodes must make the same choice for an entry. */
+void keyspace_weigh_long(struct keyspace *keyspace, bool weighs);
 
 /* The weight of the values that the current entry has changed. They stay in memory until a
  * snapshot has them. It is equal on all nodes, and only counted while maxdata is set. */

@@ -15,14 +15,18 @@ struct cold_state {
     bool allows_waits;
     bool has_stubs;
     bool drops_small;
+    bool spares_parts;
+    bool weighs_long;
     uint64_t bytes_max;
     int64_t now_ms;
     /* What had to stay in memory when bytes_max was set, and the part of bytes_max that large
      * writes have taken since then. */
     uint64_t pinned_bytes;
     uint64_t displaced_bytes;
-    uint64_t unsaved_bytes; /* changed since the last snapshot began */
-    uint64_t saving_bytes;  /* changed before that, while it runs */
+    struct unsaved_values {
+        uint64_t bytes;
+        uint64_t parts_bytes; /* the share of values with parts */
+    } unsaved, saving; /* changed since the last snapshot began, and before that while it runs */
     uint64_t loaded_bytes;  /* since the last sweep */
     uint64_t gained_bytes;  /* loaded minus dropped, since the last entry began */
     uint64_t traffic_bytes; /* keyspace_traffic_bytes */
@@ -50,6 +54,9 @@ void cold_uncount(struct database *database, struct item *item);
 
 /* A value that the state files may lack has taken this much more memory. */
 void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint64_t bytes);
+
+/* A container that the state files had has been changed. */
+void cold_note_changed(struct keyspace *keyspace, const struct item *item, uint64_t grown_bytes);
 
 /* The value at the spot is about to be changed or moved: loads it, and counts it as altered. */
 void cold_begin_change(struct keyspace *keyspace, const struct spot *spot);

@@ -85,6 +85,8 @@ struct database_memory {
     uint64_t loose_bytes; /* these three as in struct cold_figures */
     uint64_t cold_keys;
     uint64_t cold_bytes;
+    uint64_t loose_parts_bytes; /* the shares of values with parts in loose_bytes and cold_bytes */
+    uint64_t cold_parts_bytes;
     uint64_t row_surcharge; /* what keyspace_size_bytes adds for rows that are large on disk */
     /* Long strings by the power of two that their length rounds up to. */
     uint32_t string_counts[32];
@@ -124,12 +126,6 @@ struct snapshot {
     struct long_row long_row;
 };
 
-/* A large hash whose elements a restore has still to add. */
-struct awaited_hash {
-    struct database *database;
-    struct item *item;
-};
-
 /* For keyspace_probe.h. */
 struct read_probe {
     struct expiry_probe expiry;
@@ -163,9 +159,6 @@ struct keyspace {
     struct removals removals;
     struct removal_indexes removal_indexes;
     struct retry_use retries;
-    struct awaited_hash *awaited_hashes;
-    uint32_t awaited_count;
-    uint32_t awaited_capacity;
     struct access_rule access;
     struct buf *uses; /* keyspace_record_uses */
     bool is_unnoted;  /* keyspace_set_unnoted */

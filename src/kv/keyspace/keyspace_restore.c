@@ -1,6 +1,6 @@
 /* keyspace_restore.c -- a keyspace from the rows of a snapshot: see keyspace_snapshot.h. */
 #include "base/assert.h"
-#include "base/mem.h"
+#include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/keyspace/keyspace_snapshot.h"
@@ -39,27 +39,19 @@ static enum result value_of_row(const struct state_row *row, struct value *out)
     return row->type == STATE_ROW_STRING ? RESULT_OK : RESULT_CORRUPT;
 }
 
-/* The container that a row describes, or NULL when the row is damaged. */
-static struct container *container_of_row(struct keyspace *keyspace, enum value_type type,
-                                          const struct state_row *row)
-{
-    struct container *container = NULL;
-    uint64_t hash_seed = keyspace->databases[0].dict.hash_seed;
-    if (row->type == container_types[type].large_row) {
-        return large_containers_restore_head(&keyspace->large, hash_seed, row);
-    }
-    enum result result = container_decode(type, hash_seed, row->value, &container);
-    return result == RESULT_OK ? container_close(container) : NULL;
-}
-
 /* The item that a row describes, or NULL when the row is damaged. */
 static struct item *item_of_row(struct keyspace *keyspace, const struct state_row *row)
 {
     bool is_volatile = row->expiry_ms != KEYSPACE_NEVER;
     enum value_type type = container_type_of_row(row->type);
+    if (type != VALUE_TYPE_STRING && row->type == container_types[type].large_row) {
+        return large_containers_restore_head(&keyspace->large, row);
+    }
     if (type != VALUE_TYPE_STRING) {
-        struct container *container = container_of_row(keyspace, type, row);
-        return container == NULL ? NULL : item_create_container(row->key, container, is_volatile);
+        struct container *container = NULL;
+        return keyspace_decode_container(keyspace, type, row->value, &container) == RESULT_OK
+                   ? item_create_container(row->key, container_close(container), is_volatile)
+                   : NULL;
     }
     struct value value;
     return value_of_row(row, &value) == RESULT_OK ? item_create(row->key, &value, is_volatile)
@@ -76,25 +68,50 @@ static void note_index(struct keyspace *keyspace, uint64_t modified_index)
     }
 }
 
-static enum result restore_part(struct keyspace *keyspace, const struct state_row *row)
+/* Gives the stub of a large value an empty container, which is not counted as droppable yet. */
+static void begin_parts(struct keyspace *keyspace, struct database *database,
+                        const struct restored_value *value)
 {
-    struct restored_part part = {0};
-    enum result result = large_containers_restore_part(&keyspace->large, row, &part);
-    keyspace->item_bytes += part.memory_bytes;
-    if (result == RESULT_OK) {
-        keyspace->databases[keyspace_database_of_slot(keyspace, part.database_slot)]
-            .memory.item_bytes += part.memory_bytes;
-        note_index(keyspace, row->modified_index);
-    }
-    return result;
+    struct item *item = value->item;
+    struct container *container = container_create(item->type, database->dict.hash_seed);
+    cold_uncount(database, item);
+    (void)dropped_parts_begin_load(item_dropped_parts(item), container,
+                                   &container_types[item->type], value->count);
+    item_load_parts(item, container);
+    keyspace->item_bytes += container_memory(container);
+    database->memory.item_bytes += container_memory(container);
 }
 
-/* Whether its fields expire is not known before they are there. */
-static void note_awaited(struct keyspace *keyspace, struct database *database, struct item *item)
+static enum result restore_part(struct keyspace *keyspace, const struct state_row *row)
 {
-    keyspace->awaited_hashes = mem_grow(keyspace->awaited_hashes, keyspace->awaited_count,
-                                        &keyspace->awaited_capacity, sizeof(struct awaited_hash));
-    keyspace->awaited_hashes[keyspace->awaited_count++] = (struct awaited_hash){database, item};
+    struct restored_value *value = large_containers_find_restored(&keyspace->large, row->slot);
+    if (value == NULL) {
+        return RESULT_CORRUPT;
+    }
+    struct item *item = value->item;
+    struct database *database =
+        &keyspace->databases[keyspace_database_of_slot(keyspace, value->database_slot)];
+    if (item_is_stub(item)) {
+        begin_parts(keyspace, database, value);
+    }
+    const struct container *container = item_container(item);
+    const uint64_t bytes_before = container_memory(container);
+    const enum result result = container_parts_load(container_parts_of(container), row);
+    keyspace->item_bytes += container_memory(container) - bytes_before;
+    database->memory.item_bytes += container_memory(container) - bytes_before;
+    if (result != RESULT_OK) {
+        return result;
+    }
+    note_index(keyspace, row->modified_index);
+    if (container_parts_of(container)->awaited == 0) {
+        value->count = 0;
+        keyspace_resize_data(keyspace, database, CONTAINER_EMPTY_DATA_BYTES,
+                             container_data_bytes(container));
+        keyspace_watch_fields(keyspace, database, item);
+        cold_count(keyspace, database, item);
+        cold_note_restored(keyspace, database, item);
+    }
+    return RESULT_OK;
 }
 
 static enum result restore_removals(struct keyspace *keyspace, const struct state_row *row)
@@ -138,39 +155,16 @@ enum result keyspace_restore_row(struct keyspace *keyspace, const struct state_r
     } else if (number == KEYSPACE_LIBRARY && slice_equals(row->key, STATE_ROW_DROPS_KEY)) {
         keyspace->retries.item_memory += item_memory(item);
     }
-    if (row->type == STATE_ROW_LARGE_HASH) {
-        note_awaited(keyspace, spot.database, item);
-    }
     cold_note_restored(keyspace, spot.database, item);
     note_index(keyspace, row->modified_index);
     return RESULT_OK;
 }
 
-/* Large containers were empty when their keys were attached. */
-static void count_restored_parts(struct keyspace *keyspace)
-{
-    for (uint32_t i = 0; i < keyspace->large.restored_count; i++) {
-        const struct container_parts *parts = keyspace->large.restored[i];
-        uint32_t number = keyspace_database_of_slot(keyspace, parts->database_slot);
-        keyspace_resize_data(keyspace, &keyspace->databases[number], CONTAINER_EMPTY_DATA_BYTES,
-                             container_data_bytes(&parts->container->head));
-    }
-}
-
 enum result keyspace_restore_end(struct keyspace *keyspace)
 {
-    count_restored_parts(keyspace);
-    enum result result = large_containers_restore_end(&keyspace->large);
-    for (uint32_t i = 0; result == RESULT_OK && i < keyspace->awaited_count; i++) {
-        const struct awaited_hash *awaited = &keyspace->awaited_hashes[i];
-        keyspace_watch_fields(keyspace, awaited->database, awaited->item);
-    }
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         keyspace->databases[i].changed = changed_map_of(&keyspace->databases[i].dict);
     }
-    mem_free(keyspace->awaited_hashes);
-    keyspace->awaited_hashes = NULL;
-    keyspace->awaited_count = 0;
-    keyspace->awaited_capacity = 0;
-    return result;
+    keyspace->cold.has_stubs = keyspace_cold_figures(keyspace).cold_keys > 0;
+    return large_containers_restore_end(&keyspace->large);
 }

@@ -105,8 +105,6 @@ void keyspace_snapshot_deinit(struct keyspace *keyspace)
     drop_detached(&keyspace->snapshot);
     long_row_deinit(&keyspace->snapshot.long_row);
     buf_deinit(&keyspace->window.images);
-    mem_free(keyspace->awaited_hashes); /* of a restore that was given up */
-    keyspace->awaited_hashes = NULL;
 }
 
 /* ---- What changes tell ---- */

@@ -103,7 +103,9 @@ static bool is_noted(struct removed_keys *notes, const struct item *item)
 
 static bool is_saved(struct keyspace *keyspace, struct database *database, const struct item *item)
 {
+    const struct container_parts *parts = item_parts(item);
     return item->is_stored && item->modified_index < keyspace->window.from_index &&
+           (parts == NULL || parts->modified_index < keyspace->window.from_index) &&
            !is_noted(&database->rewritten, item) && !is_noted(&database->rewritten_earlier, item) &&
            (keyspace->section == NULL || !journal_has_key(keyspace, database, item_key(item)));
 }
@@ -189,7 +191,11 @@ static void sweep_step(struct keyspace *keyspace, bool spares_source)
     sort_stable(sample, count, sizeof(*sample), compare_merits);
     const uint32_t dropped =
         cold->bytes_max == 0 ? count : (count + SAMPLE_DIVISOR - 1) / SAMPLE_DIVISOR;
-    for (uint32_t i = 0; i < dropped; i++) {
+    /* Large values take long to free, and a few of them may be all that exceeds the limit. */
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < dropped && (bytes < COLD_VALUE_BYTES_MAX || cold->bytes_max == 0);
+         i++) {
+        bytes += item_value_memory(sample[i].item);
         drop(keyspace, database, sample[i].item);
     }
 }

@@ -15,6 +15,7 @@ void large_containers_init(struct large_containers *large, struct snapshot_windo
 {
     *large = (struct large_containers){
         .shared = {.window = window, .next_slot = STATE_ROW_PARTS_SLOT_MIN}, .garbage = garbage};
+    list_init(&large->shared.dropped);
 }
 
 static void release(struct large_containers *large, struct container_parts *parts)
@@ -29,6 +30,9 @@ void large_containers_deinit(struct large_containers *large)
 {
     while (large->shared.first != NULL) {
         release(large, large->shared.first);
+    }
+    while (!list_is_empty(&large->shared.dropped)) {
+        dropped_parts_release(LIST_MEMBER(large->shared.dropped.next, struct dropped_parts, link));
     }
     mem_free(large->shared.dead_slots);
     mem_free(large->restored);
@@ -50,7 +54,7 @@ void large_containers_watch(struct large_containers *large, uint32_t database_sl
     struct container_parts *parts =
         container_parts_create(&large->shared, large->shared.next_slot++, database_slot,
                                container_as_full(container), &container_types[container->type]);
-    parts->modified_index = large->shared.window->applied_index;
+    parts->modified_index = parts->oldest_index = large->shared.window->applied_index;
     parts->type->parts->begin(parts);
 }
 
@@ -81,6 +85,13 @@ void large_containers_flush(struct large_containers *large, uint32_t database_sl
             release(large, parts);
         }
         parts = next;
+    }
+    for (struct list *link = large->shared.dropped.next; link != &large->shared.dropped;) {
+        struct dropped_parts *dropped = LIST_MEMBER(link, struct dropped_parts, link);
+        link = link->next;
+        if (dropped->database_slot == database_slot) {
+            dropped_parts_release(dropped);
+        }
     }
 }
 

@@ -13,6 +13,7 @@
 #define LARGE_CONTAINER_ELEMENTS_MIN 1024u
 
 struct garbage;
+struct item;
 
 struct large_containers {
     struct container_parts_shared shared;
@@ -21,11 +22,15 @@ struct large_containers {
     /* The first of the dead slots, which the running snapshot drops. */
     uint32_t leaving_count;
     uint32_t leaving_at; /* of the walk */
-    /* While rows are restored: those with a row of their key, in the order of their slots. */
-    struct container_parts **restored;
+    /* While rows are restored: the keys of large values, later in the order of their slots. */
+    struct restored_value {
+        struct item *item;
+        uint64_t count; /* of its elements; 0: it has them all */
+        uint32_t slot;
+        uint32_t database_slot;
+    } * restored;
     uint32_t restored_count;
     uint32_t restored_capacity;
-    uint32_t awaiting_count; /* of them, those that lack elements */
     bool is_sorted;
 };
 
@@ -64,20 +69,14 @@ enum state_row_type large_container_encode_head(const struct container_parts *pa
 
 /* ---- Restore (keyspace_restore.c): rows come in the order of slots and keys ---- */
 
-/* Makes the container that a key's row tells of; NULL when the row is damaged. */
-struct container *large_containers_restore_head(struct large_containers *large, uint64_t hash_seed,
-                                                const struct state_row *row);
+/* Makes the item for a key's row; NULL: the row is damaged. It is the stub of an empty value until
+ * its first part comes, so that values which will be dropped take little memory meanwhile. */
+struct item *large_containers_restore_head(struct large_containers *large,
+                                           const struct state_row *row);
 
-/* The memory that a part has added to a value, and the database of that value. */
-struct restored_part {
-    uint32_t database_slot;
-    uint64_t memory_bytes;
-};
-
-/* Adds the elements of a part's row. RESULT_CORRUPT: the row is damaged; out may be set even so. */
-MUST_CHECK enum result large_containers_restore_part(struct large_containers *large,
-                                                     const struct state_row *row,
-                                                     struct restored_part *out);
+/* The value that still awaits the rows of a slot, or NULL. */
+struct restored_value *large_containers_find_restored(struct large_containers *large,
+                                                      uint32_t slot);
 
 /* RESULT_CORRUPT when elements are missing. */
 MUST_CHECK enum result large_containers_restore_end(struct large_containers *large);

@@ -104,13 +104,20 @@ static uint64_t find_spare_bytes(const struct replica *replica, uint64_t allowed
     return guard->is_known ? minus_u64(guard->peak_bytes, used + allowed_bytes) : UINT64_MAX;
 }
 
-/* One number holds the rule and the spare megabytes, so that a lock stores them together. */
-enum { RULE_BITS = 5, MB_BITS = 20 };
+/* One number holds the rule, a flag and the spare megabytes, so that a lock stores them all. */
+enum { WEIGHS_LONG = ENTRY_VALUES_RULE_MAX + 1, SPARE_SHIFT = 6, MB_BITS = 20 };
 
 static uint64_t read_values_rule(const struct entry_header *header)
 {
     const uint64_t rule = entry_header_values_rule(header);
-    return rule <= VALUES_KEPT ? rule : rule | entry_header_spare_mb(header) << RULE_BITS;
+    return rule | (rule != VALUES_FIT && entry_header_weighs_long(header) ? WEIGHS_LONG : 0) |
+           (rule > VALUES_KEPT ? entry_header_spare_mb(header) << SPARE_SHIFT : 0);
+}
+
+void metering_use_values_rule(struct replica *replica, uint64_t rule)
+{
+    replica->metering->values_rule = rule;
+    keyspace_weigh_long(replica->keyspace, (rule & WEIGHS_LONG) != 0);
 }
 
 void metering_set_limits(const struct replica *replica, struct entry_header *header)
@@ -120,6 +127,9 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
                           settings_may_be_pending(replica);
     if (has_rule) {
         entry_header_set_values_rule(header, find_values_rule(replica));
+    }
+    if (has_rule && entry_header_values_rule(header) != VALUES_FIT) {
+        entry_header_set_weighs_long(header, !cold_limit_fits_parts(replica));
     }
     if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
         return;
@@ -146,9 +156,9 @@ void metering_take_limits(struct replica *replica, const struct entry_header *he
 {
     replica->metering->data_bytes_max = header->data_bytes_max;
     replica->metering->string_bytes_max = header->string_bytes_max;
-    replica->metering->values_rule = keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS
-                                         ? ENTRY_VALUES_RULE_MAX
-                                         : read_values_rule(header);
+    metering_use_values_rule(replica, keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS
+                                          ? ENTRY_VALUES_RULE_MAX
+                                          : read_values_rule(header));
 }
 
 void metering_limit_values(const struct replica *replica, struct meter *meter)
@@ -156,16 +166,15 @@ void metering_limit_values(const struct replica *replica, struct meter *meter)
     const struct metering *metering = replica->metering;
     meter->values_bytes_max =
         metering->values_rule == VALUES_FIT ? 0 : values_bytes_max(metering->string_bytes_max);
-    meter->keeps_values = metering->values_rule == VALUES_KEPT;
+    meter->keeps_values = (metering->values_rule & ENTRY_VALUES_RULE_MAX) == VALUES_KEPT;
 }
 
 uint64_t metering_values_share(const struct replica *replica)
 {
     const struct metering *metering = replica->metering;
+    const uint64_t rule = metering->values_rule & ENTRY_VALUES_RULE_MAX;
     return min_u64(values_bytes_max(metering->string_bytes_max) / 2,
-                   metering->values_rule > VALUES_KEPT
-                       ? UINT64_C(1) << (metering->values_rule & ENTRY_VALUES_RULE_MAX)
-                       : UINT64_MAX);
+                   rule > VALUES_KEPT ? UINT64_C(1) << rule : UINT64_MAX);
 }
 
 uint64_t metering_entry_room(const struct replica *replica)
@@ -189,7 +198,7 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = replica->metering->string_bytes_max;
     metering_limit_values(replica, meter);
-    meter->spare_bytes = replica->metering->values_rule >> RULE_BITS << MB_BITS;
+    meter->spare_bytes = replica->metering->values_rule >> SPARE_SHIFT << MB_BITS;
     meter->is_overrun = metering_is_overrun(replica);
     return meter;
 }

@@ -55,6 +55,9 @@ struct metering {
 /* Sets the limits in the header of the leader's next entry. */
 void metering_set_limits(const struct replica *replica, struct entry_header *header);
 
+/* Replaces the values_rule with VALUES_FIT, or with one that was in use earlier. */
+void metering_use_values_rule(struct replica *replica, uint64_t rule);
+
 /* The data_bytes_max that lets the present data grow by room bytes; UINT64_MAX: no limit. */
 uint64_t metering_data_bytes_max(const struct replica *replica, uint64_t room, bool is_overrun);
 /* Whether not even small writes of the entry that is being applied may add data. */

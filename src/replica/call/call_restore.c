@@ -86,7 +86,7 @@ void calls_discard(struct replica *replica)
     /* Each release may grant a lock. This entry has no limits to store in it, and a node that has
      * restarted lacks those of the earlier entries. */
     replica->metering->data_bytes_max = replica->metering->string_bytes_max = 0;
-    replica->metering->values_rule = VALUES_FIT;
+    metering_use_values_rule(replica, VALUES_FIT);
     for (struct call_record *lock; (lock = call_table_next(&calls->locks.table, NULL)) != NULL;) {
         locks_release(replica, (struct lock *)lock);
     }

@@ -421,14 +421,14 @@ bool lock_limits_enter(struct replica *replica, const struct lock *lock, struct 
     fair_share_begin_section(replica);
     metering->reserved_bytes = 0; /* The grant has deducted them. locks_leave sets them again. */
     metering->data_bytes_max = metering->string_bytes_max = 0;
-    metering->values_rule = VALUES_FIT;
+    metering_use_values_rule(replica, VALUES_FIT);
     if (has_limits(lock)) {
         out->conditions = (uint32_t)get_field(lock, FIELD_CONDITIONS);
         out->has_other_budgets = use_budgets(replica->keyspace, lock);
         metering->data_bytes_max = metering_data_bytes_max(
             replica, get_field(lock, FIELD_ROOM_BYTES), get_field(lock, FIELD_IS_OVERRUN) != 0);
         metering->string_bytes_max = get_field(lock, FIELD_STRING_BYTES_MAX);
-        metering->values_rule = get_field(lock, FIELD_VALUES_RULE);
+        metering_use_values_rule(replica, get_field(lock, FIELD_VALUES_RULE));
     }
     return true;
 }
@@ -454,7 +454,7 @@ void lock_limits_leave(struct replica *replica, const struct lock *lock,
         minus_u64(keyspace_data_bytes(replica->keyspace), share->data_bytes_begin);
     replica->metering->data_bytes_max = share->entry_data_bytes_max;
     replica->metering->string_bytes_max = share->entry_string_bytes_max;
-    replica->metering->values_rule = share->entry_values_rule;
+    metering_use_values_rule(replica, share->entry_values_rule);
     fair_share_end_section(replica, &share->entry_share);
     if (share->has_other_budgets) { /* the share itself may have set an option */
         struct cluster_options options;

@@ -208,7 +208,7 @@ static bool apply_shares(struct replica *replica)
     fair_share_begin_entry(replica);
     replica->quarantine->is_skipping = false;
     replica->metering->data_bytes_max = replica->metering->string_bytes_max = 0;
-    replica->metering->values_rule = VALUES_FIT;
+    metering_use_values_rule(replica, VALUES_FIT);
     for (uint32_t i = 0; i < shares->count; i++) {
         const struct lock *lock = find_lock(replica, &shares->rows[i]);
         if (lock != NULL) {

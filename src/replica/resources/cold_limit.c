@@ -149,7 +149,19 @@ bool cold_limit_is_needed(const struct replica *replica)
     return cold_limit_maxdata(replica) != 0 && !fits_all(replica);
 }
 
+bool cold_limit_fits_parts(const struct replica *replica)
+{
+    const uint64_t bytes =
+        cold_limit_pinned_bytes(replica) + keyspace_cold_figures(replica->keyspace).parts_bytes;
+    return with_values(bytes) <= find_memory_bytes_max(replica) || fits_all(replica);
+}
+
 /* ---- Turns ---- */
+
+static uint64_t least_values_bytes(const struct cold_limit *cold)
+{
+    return cold->memory_bytes_max / VALUES_DIVISOR / 2 + 1;
+}
 
 static void review(struct replica *replica)
 {
@@ -165,7 +177,7 @@ static void review(struct replica *replica)
         const uint64_t left =
             minus_u64(bytes_max - bytes_max / SPARE_DIVISOR, cold_limit_pinned_bytes(replica));
         cold->values_bytes_max =
-            min_u64(cold->values_bytes_max, max_u64(left, bytes_max / VALUES_DIVISOR / 2 + 1));
+            min_u64(cold->values_bytes_max, max_u64(left, least_values_bytes(cold)));
     }
     if (is_needed && cold->values_bytes_cap != 0) {
         cold->values_bytes_max = min_u64(cold->values_bytes_max, cold->values_bytes_cap);
@@ -173,6 +185,9 @@ static void review(struct replica *replica)
     if (options->value_bytes_max != 0) {
         keyspace_drop_small_values(replica->keyspace);
     }
+    keyspace_spare_parts(replica->keyspace, options->value_bytes_max == 0 &&
+                                                cold->values_bytes_cap == 0 &&
+                                                cold_limit_fits_parts(replica));
     /* The files of a fetched snapshot are about to replace those that have the rows. */
     const bool may_drop = cold->is_on && replica->receive->phase < RECEIVE_LOADING;
     keyspace_limit_values(replica->keyspace, may_drop ? cold->values_bytes_max : UINT64_MAX,
@@ -203,14 +218,23 @@ bool cold_limit_turn(struct replica *replica)
     return true;
 }
 
-static uint64_t unsaved_bytes(const struct replica *replica)
+struct unsaved_memory cold_limit_unsaved(const struct replica *replica)
 {
-    return replica->cold->is_on ? keyspace_cold_figures(replica->keyspace).unsaved_bytes : 0;
+    const struct cold_limit *cold = replica->cold;
+    if (!cold->is_on) {
+        return (struct unsaved_memory){0, cold->values_bytes_max};
+    }
+    const struct cold_figures figures = keyspace_cold_figures(replica->keyspace);
+    const uint64_t least = min_u64(cold->values_bytes_max, least_values_bytes(cold));
+    return (struct unsaved_memory){
+        figures.unsaved_bytes - figures.spared_bytes,
+        max_u64(minus_u64(cold->values_bytes_max, figures.spared_bytes), least)};
 }
 
 bool cold_limit_wants_snapshot(const struct replica *replica)
 {
-    return unsaved_bytes(replica) > replica->cold->values_bytes_max / SNAPSHOT_DIVISOR;
+    const struct unsaved_memory unsaved = cold_limit_unsaved(replica);
+    return unsaved.bytes > unsaved.bytes_max / SNAPSHOT_DIVISOR;
 }
 
 bool cold_limit_is_save_slow(const struct replica *replica)
@@ -223,16 +247,16 @@ bool cold_limit_is_save_slow(const struct replica *replica)
 /* A quick snapshot ends before anyone notices the wait, so it is not worth slowing writes for. */
 bool cold_limit_wants_throttle(const struct replica *replica)
 {
+    const struct unsaved_memory unsaved = cold_limit_unsaved(replica);
     return cold_limit_holds_apply(replica) ||
-           (unsaved_bytes(replica) > replica->cold->values_bytes_max / 2 &&
-            cold_limit_is_save_slow(replica));
+           (unsaved.bytes > unsaved.bytes_max / 2 && cold_limit_is_save_slow(replica));
 }
 
 bool cold_limit_is_exceeded(const struct replica *replica)
 {
-    const uint64_t bytes_max = replica->cold->values_bytes_max;
-    return minus_u64(unsaved_bytes(replica), replica->has_started ? 0 : START_SLACK_BYTES) >
-           bytes_max - bytes_max / SNAPSHOT_DIVISOR;
+    const struct unsaved_memory unsaved = cold_limit_unsaved(replica);
+    return minus_u64(unsaved.bytes, replica->has_started ? 0 : START_SLACK_BYTES) >
+           unsaved.bytes_max - unsaved.bytes_max / SNAPSHOT_DIVISOR;
 }
 
 bool cold_limit_cannot_save(const struct replica *replica)
@@ -260,8 +284,8 @@ bool cold_limit_awaits_space(const struct replica *replica)
     }
     const bool is_leader = replica->status.role == RAFT_LEADER;
     if (node_info_most_disks_are_low(replica)) {
-        return !is_leader && minus_u64(unsaved_bytes(replica), START_SLACK_BYTES) >
-                                 replica->cold->values_bytes_max;
+        const struct unsaved_memory unsaved = cold_limit_unsaved(replica);
+        return !is_leader && minus_u64(unsaved.bytes, START_SLACK_BYTES) > unsaved.bytes_max;
     }
     return !is_leader || replica->applied_term < replica->status.term;
 }

@@ -52,12 +52,6 @@ static struct load **bucket_of(struct replica *replica, const struct row_name *n
     return &replica->loads->by_hash[hash_bytes(replica->hash_seed, name->key) % LOADS_MAX];
 }
 
-static bool is_for(const struct load *load, const struct row_name *name)
-{
-    return load->name.slot == name->slot && load->name.modified_index == name->modified_index &&
-           slice_equals(load->name.key, name->key);
-}
-
 uint64_t loads_bytes_max(const struct replica *replica)
 {
     return min_u64(max_u64(replica->cold->values_bytes_max / BYTES_DIVISOR, BYTES_MIN), BYTES_MAX);
@@ -157,7 +151,7 @@ static bool order(void *context, const struct row_name *name, uint64_t bytes, en
         return true;
     }
     struct load *load = *bucket_of(replica, name);
-    while (load != NULL && !is_for(load, name)) {
+    while (load != NULL && !row_name_equals(&load->name, name)) {
         load = load->next;
     }
     if (load == NULL || load->ticket != 0) {

@@ -209,15 +209,15 @@ bool value_gate_turn(struct replica *replica)
     }
     const struct snapshot_save *save = replica->save;
     const struct cold_figures figures = keyspace_cold_figures(replica->keyspace);
-    const uint64_t memory_bytes = max_u64(replica->cold->values_bytes_max, MEMORY_BYTES_MIN);
+    const struct unsaved_memory unsaved = cold_limit_unsaved(replica);
+    const uint64_t memory_bytes = max_u64(unsaved.bytes_max, MEMORY_BYTES_MIN);
     const uint64_t share = memory_bytes / max_u64(replica_configuration(replica)->members_count, 1);
     const bool is_saving = log_debt_is_save_advancing(replica);
     const uint64_t save_ms =
         max_u64(save->took_ms > SAVE_MS_MIN ? (uint64_t)save->took_ms : SAVE_MS_MIN,
                 is_saving ? replica->now_ms - save->begun_ms : 0);
     const bool has_released = release_applied(gate, &replica->batches);
-    const uint64_t unsaved_bytes = figures.unsaved_bytes +
-                                   flight_bytes(&gate->lanes[GATE_CLIENTS]) +
+    const uint64_t unsaved_bytes = unsaved.bytes + flight_bytes(&gate->lanes[GATE_CLIENTS]) +
                                    flight_bytes(&gate->lanes[GATE_CALLS]);
     /* Without a snapshot that advances, waiting helps only against promises. */
     const bool is_full =

@@ -230,11 +230,13 @@ MUST_CHECK enum result state_cursor_load_value(struct state_cursor *cursor);
 /* Frees the memory of a long value. The row's key stays valid. */
 void state_cursor_drop_value(struct state_cursor *cursor);
 
-/* A cursor for single rows. state_cursor_find goes to the verified row of a key, or returns
- * RESULT_NOT_FOUND, which is not logged. state_cursor_leave follows before the next call. */
+/* A cursor for a few rows. state_cursor_find goes to the first verified row with a key from first
+ * to last, and state_cursor_find_next to the next one. Both return RESULT_NOT_FOUND at the end,
+ * which is not logged. state_cursor_leave follows before the next search. */
 MUST_CHECK enum result state_cursor_begin_finding(struct state_cursor *cursor, struct state_db *db);
 MUST_CHECK enum result state_cursor_find(struct state_cursor *cursor, uint32_t slot,
-                                         struct slice key);
+                                         struct slice first, struct slice last);
+MUST_CHECK enum result state_cursor_find_next(struct state_cursor *cursor);
 void state_cursor_leave(struct state_cursor *cursor);
 
 /* Appends the verified value of the row that has the slot and key of wanted. RESULT_NOT_FOUND, not

@@ -92,7 +92,8 @@ enum result state_db_edit_library(const char *path, struct slice key, state_db_e
     enum result result = state_db_open_file(&db, path);
     result = result == RESULT_OK ? sqlite_file_set_pragma(&db.file, &no_journal) : result;
     result = result == RESULT_OK ? state_cursor_begin_finding(&cursor, &db) : result;
-    result = result == RESULT_OK ? state_cursor_find(&cursor, STATE_ROW_LIBRARY_SLOT, key) : result;
+    result =
+        result == RESULT_OK ? state_cursor_find(&cursor, STATE_ROW_LIBRARY_SLOT, key, key) : result;
     result = result == RESULT_OK ? sqlite_file_run(&db.file, "BEGIN", "write") : result;
     if (result == RESULT_OK) {
         edit(context, cursor.row.value, &value);

@@ -248,13 +248,21 @@ enum result state_cursor_begin(struct state_cursor *cursor, struct state_db *db)
 
 enum result state_cursor_begin_finding(struct state_cursor *cursor, struct state_db *db)
 {
-    return prepare(cursor, db, SELECT_ROWS "WHERE slot = ?1 AND key = ?2");
+    return prepare(cursor, db,
+                   SELECT_ROWS "WHERE slot = ?1 AND key BETWEEN ?2 AND ?3 ORDER BY key");
 }
 
-enum result state_cursor_find(struct state_cursor *cursor, uint32_t slot, struct slice key)
+enum result state_cursor_find(struct state_cursor *cursor, uint32_t slot, struct slice first,
+                              struct slice last)
 {
     sqlite_file_bind_number(cursor->rows, 1, slot);
-    sqlite_file_bind_bytes(cursor->rows, 2, key);
+    sqlite_file_bind_bytes(cursor->rows, 2, first);
+    sqlite_file_bind_bytes(cursor->rows, 3, last);
+    return state_cursor_find_next(cursor);
+}
+
+enum result state_cursor_find_next(struct state_cursor *cursor)
+{
     const int code = sqlite3_step(cursor->rows);
     return code == SQLITE_ROW    ? take_row(cursor)
            : code == SQLITE_DONE ? RESULT_NOT_FOUND
@@ -275,7 +283,7 @@ enum result state_db_find_row(struct state_db *db, const struct state_row *wante
     struct state_cursor cursor;
     enum result result = state_cursor_begin_finding(&cursor, db);
     if (result == RESULT_OK) {
-        result = state_cursor_find(&cursor, wanted->slot, wanted->key);
+        result = state_cursor_find(&cursor, wanted->slot, wanted->key, wanted->key);
     }
     if (result == RESULT_OK) {
         buf_append_slice(value, cursor.row.value);

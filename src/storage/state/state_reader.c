@@ -112,6 +112,61 @@ static enum result connect_to(const struct state_span *place, struct connection 
                                : result;
 }
 
+static enum result read_value(struct state_cursor *cursor, const struct row_name *name,
+                              struct buf *out)
+{
+    const enum result result = state_cursor_find(cursor, name->slot, name->key, name->key);
+    if (result != RESULT_OK) {
+        return result;
+    }
+    /* After an undo, a later file may have the same version in another form. */
+    if (cursor->row.modified_index != name->modified_index || cursor->row.type != name->type) {
+        return RESULT_NOT_FOUND;
+    }
+    buf_append_slice(out, cursor->row.value);
+    return RESULT_OK;
+}
+
+/* Moves the rows before that one from older to merged, and skips an older version of it. */
+static void keep_before(struct bytes_reader *older, const struct state_row *row, struct buf *merged)
+{
+    struct bytes_reader next = *older;
+    struct state_row old;
+    while (bytes_left(&next) > 0 && state_row_decode(&next, &old) == RESULT_OK &&
+           state_row_compare(&old, row) <= 0) {
+        if (!slice_equals(old.key, row->key)) {
+            buf_append(merged, older->at, (size_t)(next.at - older->at));
+        }
+        *older = next;
+    }
+}
+
+/* Applies the file's rows of a slot to those of the older files. It never returns RESULT_OK. */
+static enum result merge_parts(struct state_cursor *cursor, uint32_t slot, struct buf *rows)
+{
+    const uint64_t highest = UINT64_MAX;
+    enum result result =
+        state_cursor_find(cursor, slot, slice_of(NULL, 0), slice_of(&highest, sizeof(highest)));
+    if (result != RESULT_OK) {
+        return result;
+    }
+    struct bytes_reader older = bytes_reader_of(buf_slice(rows));
+    struct buf merged = {0};
+    for (; result == RESULT_OK; result = state_cursor_find_next(cursor)) {
+        const struct state_row *row = &cursor->row;
+        keep_before(&older, row, &merged);
+        if (row->type == STATE_ROW_SLOT_REMOVED) { /* The slot belonged to another value. */
+            older = bytes_reader_of(slice_of(NULL, 0));
+        } else if (row->type != STATE_ROW_REMOVED) {
+            state_row_encode(row, &merged);
+        }
+    }
+    buf_append_slice(&merged, slice_of(older.at, bytes_left(&older)));
+    buf_deinit(rows);
+    *rows = merged;
+    return result;
+}
+
 enum result state_reader_read_in(struct state_reader *reader, uint64_t serial,
                                  const struct state_span *place, const struct row_name *name,
                                  struct buf *out)
@@ -126,16 +181,9 @@ enum result state_reader_read_in(struct state_reader *reader, uint64_t serial,
     struct state_cursor *cursor = &connection->cursor;
     if (result == RESULT_OK) {
         direct_vfs_begin_reads(&connection->db.file);
-        result = state_cursor_find(cursor, name->slot, name->key);
+        result = name->parts_slot == 0 ? read_value(cursor, name, out)
+                                       : merge_parts(cursor, name->parts_slot, out);
         direct_vfs_end_reads(&connection->db.file);
-    }
-    /* After an undo, a later file may have the same version in another form. */
-    if (result == RESULT_OK &&
-        (cursor->row.modified_index != name->modified_index || cursor->row.type != name->type)) {
-        result = RESULT_NOT_FOUND;
-    }
-    if (result == RESULT_OK) {
-        buf_append_slice(out, cursor->row.value);
     }
     if (result == RESULT_OK || result == RESULT_NOT_FOUND) {
         state_cursor_leave(cursor);
@@ -162,6 +210,7 @@ enum result state_reader_read(struct state_reader *reader, const struct row_name
 {
     const struct state_files *files = reader->files;
     enum result result = RESULT_NOT_FOUND;
+    buf_clear(out);
     (void)pthread_rwlock_rdlock(&reader->lock);
     for (uint32_t i = find_first(files, name->modified_index);
          i < files->count && result == RESULT_NOT_FOUND; i++) {
@@ -172,5 +221,5 @@ enum result state_reader_read(struct state_reader *reader, const struct row_name
                                       &(struct state_span){path, {0, part->bytes}}, name, out);
     }
     (void)pthread_rwlock_unlock(&reader->lock);
-    return result;
+    return state_reader_conclude(result, out);
 }

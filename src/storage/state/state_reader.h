@@ -1,7 +1,8 @@
 /* state_reader.h -- reads single rows of the state files, for cold values (private to storage).
  *
  * No location is stored. A row lies in the first file whose snapshot is not older than the row, or
- * in a later one. The reader tries those in order, and verifies the row's checksum.
+ * in a later one. The reader tries those in order, and verifies the row's checksum. The parts of a
+ * large value may lie in all of those files, and the newest version of each counts.
  *
  * Any number of threads may read at once. They hold the files' lock for reading, so a merge removes
  * a file only after the reads of it have ended. A connection keeps no descriptor open.
@@ -21,14 +22,21 @@ void state_reader_destroy(struct state_reader *reader);
 
 pthread_rwlock_t *state_reader_lock(struct state_reader *reader);
 
-/* Appends the row's value. RESULT_NOT_FOUND, not logged: no file has that version of the row. Other
- * failures are logged. */
+/* Replaces the contents of out with the row's value, or with the rows of the parts.
+ * RESULT_NOT_FOUND, not logged: no file has that version. Other failures are logged. */
 MUST_CHECK enum result state_reader_read(struct state_reader *reader, const struct row_name *name,
                                          struct buf *out);
 
-/* The same in one file, for tools, whose reader needs no files. The serial stands for that file. */
+/* For tools, whose reader needs no files. Call it with an empty buffer and the oldest file, and
+ * with each later file while it returns RESULT_NOT_FOUND. The serial stands for the file. */
 MUST_CHECK enum result state_reader_read_in(struct state_reader *reader, uint64_t serial,
                                             const struct state_span *place,
                                             const struct row_name *name, struct buf *out);
+
+/* The result of a whole read, from that of its last file. */
+static inline enum result state_reader_conclude(enum result result, const struct buf *out)
+{
+    return result == RESULT_NOT_FOUND && buf_size(out) > 0 ? RESULT_OK : result;
+}
 
 #endif

@@ -123,11 +123,9 @@ enum result state_store_read_row(struct state_store *store, const struct row_nam
     }
     /* A child has neither the threads that may hold the locks, nor news of later merges. It lists
      * the files again if a merge replaces them during the read. */
-    const size_t size = buf_size(out);
     enum result result = RESULT_IO;
     for (uint32_t i = 0; result != RESULT_OK && i < TRIES_MAX; i++) {
         struct state_files files;
-        buf_truncate(out, size);
         result = state_files_open(&files, store->directory, NULL);
         if (result == RESULT_OK) {
             struct state_reader *reader = state_reader_create(&files, 0);

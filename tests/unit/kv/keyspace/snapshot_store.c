@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "kv/keyspace/keyspace_cold.h"
 
 struct stored_row {
     struct stored_row *next;
@@ -125,11 +126,9 @@ static int compare_rows(const void *a, const void *b)
                              *(const struct state_row *const *)b);
 }
 
-struct keyspace *snapshot_store_load(const struct snapshot_store *store, uint64_t hash_seed,
-                                     uint64_t *refused)
+/* Returns all rows in their order. The caller frees the array. */
+static const struct state_row **sort_rows(const struct snapshot_store *store)
 {
-    struct keyspace *keyspace = keyspace_restore(hash_seed, &store->meta);
-    *refused = 0;
     uint64_t count = 0;
     const struct state_row **rows = mem_alloc(snapshot_store_count(store) * sizeof(*rows) + 1);
     for (int i = 0; i < STORE_LISTS; i++) {
@@ -139,7 +138,37 @@ struct keyspace *snapshot_store_load(const struct snapshot_store *store, uint64_
         }
     }
     qsort(rows, count, sizeof(*rows), compare_rows);
-    for (uint64_t i = 0; i < count; i++) {
+    return rows;
+}
+
+void snapshot_store_read(const struct snapshot_store *store, const struct row_name *name,
+                         struct buf *out)
+{
+    const struct state_row **rows = sort_rows(store);
+    for (uint64_t i = 0, count = snapshot_store_count(store); i < count; i++) {
+        const struct state_row *row = rows[i];
+        if (name->parts_slot != 0 && name->parts_slot == row->slot &&
+            row->modified_index >= name->modified_index) {
+            state_row_encode(row, out);
+        } else if (name->parts_slot == 0 && name->slot == row->slot &&
+                   name->modified_index == row->modified_index &&
+                   slice_equals(name->key, row->key)) {
+            buf_append_slice(out, row->value);
+        }
+    }
+    mem_free(rows);
+}
+
+struct keyspace *snapshot_store_load(const struct snapshot_store *store, uint64_t hash_seed,
+                                     uint64_t *refused)
+{
+    struct keyspace *keyspace = keyspace_restore(hash_seed, &store->meta);
+    *refused = 0;
+    if (store->loads_cold) {
+        keyspace_restore_cold(keyspace, 0);
+    }
+    const struct state_row **rows = sort_rows(store);
+    for (uint64_t i = 0, count = snapshot_store_count(store); i < count; i++) {
         *refused += keyspace_restore_row(keyspace, rows[i]) != RESULT_OK;
     }
     mem_free(rows);

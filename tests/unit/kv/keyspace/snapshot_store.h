@@ -19,6 +19,7 @@ struct snapshot_store {
     uint64_t repeated;        /* keys that came twice in one snapshot: a bug */
     uint64_t corrupt;         /* rows that could not be decoded: a bug */
     struct keyspace_meta meta;
+    bool loads_cold; /* snapshot_store_load makes stubs */
 };
 
 /* Zeroed memory is an empty store. */
@@ -29,6 +30,10 @@ void snapshot_store_commit(struct snapshot_store *store, const struct keyspace_m
 
 /* Forgets the pending rows. */
 void snapshot_store_give_up(struct snapshot_store *store);
+
+/* Appends the value of a stub, or the rows of its parts. */
+void snapshot_store_read(const struct snapshot_store *store, const struct row_name *name,
+                         struct buf *out);
 
 /* Returns a new keyspace with all rows; refused counts those it did not take. */
 struct keyspace *snapshot_store_load(const struct snapshot_store *store, uint64_t hash_seed,

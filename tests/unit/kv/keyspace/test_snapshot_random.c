@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "lib/unit.h"
 #include "unit/kv/keyspace/keyspace_model.h"
@@ -43,7 +44,23 @@ struct run {
     uint64_t merges; /* calls that did not finish one */
     uint32_t restarts;
     uint64_t large; /* keys with parts, when a snapshot began */
+    struct loader loader;
+    uint64_t parts_reads;
 };
+
+static bool never(void *context)
+{
+    (void)context;
+    return false;
+}
+
+static void read_stored(void *context, const struct row_name *name, bool is_for_digest,
+                        struct buf *out)
+{
+    struct run *run = context;
+    run->parts_reads += name->parts_slot != 0 && !is_for_digest;
+    snapshot_store_read(&run->store, name, out);
+}
 
 static struct image image_of(const struct keyspace *keyspace)
 {
@@ -153,6 +170,11 @@ static void change_both(struct run *run)
     if (prng_below(&run->chance, 200) == 0) {
         run->grows = !run->grows;
     }
+    if (run->store.loads_cold && prng_below(&run->chance, 3) == 0) {
+        keyspace_limit_values(run->tested, 0, 0);
+        for (int i = 0; i < 50 && keyspace_drop_some(run->tested); i++) {
+        }
+    }
     struct prng same = run->changes;
     run->change(run->tested, &run->changes, run->index, run->grows);
     run->change(run->reference, &same, run->index, run->grows);
@@ -192,6 +214,7 @@ static void check_stored(struct run *run)
 {
     uint64_t refused = 0;
     struct keyspace *loaded = snapshot_store_load(&run->store, prng_next(&run->chance), &refused);
+    keyspace_set_loader(loaded, &run->loader);
     struct image image = image_of(loaded);
     run->wrong += refused != 0 || !images_equal(&image, &run->image);
     struct image now = image_of(run->tested);
@@ -223,7 +246,7 @@ static void begin(struct run *run)
 {
     keyspace_snapshot_begin(run->tested, &run->meta);
     run->image = image_of(run->reference);
-    run->large += large_count(run->tested);
+    run->large += run->store.loads_cold ? 0 : large_count(run->tested); /* It loads them. */
     if (prng_below(&run->chance, 4) == 0) {
         while (!step(run)) {
         }
@@ -263,6 +286,9 @@ static void run_seed(struct run *run, uint64_t seed)
     prng_init(&run->changes, seed + 1000);
     run->tested = keyspace_create(seed);
     run->reference = keyspace_create(seed + 1);
+    run->loader = (struct loader){
+        .context = run, .can_wait = never, .is_suspended = never, .read = read_stored};
+    keyspace_set_loader(run->tested, &run->loader);
     run->grows = true;
     for (int i = 0; i < (int)run->rounds; i++) {
         change_both(run);
@@ -273,13 +299,14 @@ static void run_seed(struct run *run, uint64_t seed)
 }
 
 /* Runs 12 seeds and adds up what they met. */
-static struct run run_seeds(change_keyspace *change_one, uint32_t rounds)
+static struct run run_seeds(change_keyspace *change_one, uint32_t rounds, bool is_cold)
 {
     struct run sum = {0};
     for (uint64_t seed = 1; seed <= 12; seed++) {
         struct run *run = mem_alloc_zeroed(1, sizeof(*run));
         run->change = change_one;
         run->rounds = rounds;
+        run->store.loads_cold = is_cold;
         run_seed(run, seed);
         CU_ASSERT_EQUAL(run->wrong, 0);
         CU_ASSERT_EQUAL(run->store.repeated, 0);
@@ -289,6 +316,7 @@ static struct run run_seeds(change_keyspace *change_one, uint32_t rounds)
         sum.merges += run->merges;
         sum.restarts += run->restarts;
         sum.large += run->large;
+        sum.parts_reads += run->parts_reads;
         snapshot_store_deinit(&run->store);
         mem_free(run);
     }
@@ -297,7 +325,7 @@ static struct run run_seeds(change_keyspace *change_one, uint32_t rounds)
 
 UNIT_TEST(snapshot_random, what_was_stored_is_the_keyspace_as_of_the_begin)
 {
-    struct run sum = run_seeds(change, ROUNDS);
+    struct run sum = run_seeds(change, ROUNDS, false);
     CU_ASSERT(sum.commits > 200);
     CU_ASSERT(sum.given_up > 50);
     CU_ASSERT(sum.merges > 50);
@@ -306,12 +334,12 @@ UNIT_TEST(snapshot_random, what_was_stored_is_the_keyspace_as_of_the_begin)
 
 UNIT_TEST(snapshot_random, large_containers_are_stored_in_short_runs)
 {
-    CU_ASSERT(run_seeds(change_large, LARGE_ROUNDS / 12).large > 0);
+    CU_ASSERT(run_seeds(change_large, LARGE_ROUNDS / 12, false).large > 0);
 }
 
 UNIT_TEST_LARGE(snapshot_random, large_containers_are_stored_part_by_part)
 {
-    struct run sum = run_seeds(change_large, LARGE_ROUNDS);
+    struct run sum = run_seeds(change_large, LARGE_ROUNDS, false);
     CU_ASSERT(sum.commits > 100);
     CU_ASSERT(sum.given_up > 20);
     CU_ASSERT(sum.restarts > 5);
@@ -320,7 +348,19 @@ UNIT_TEST_LARGE(snapshot_random, large_containers_are_stored_part_by_part)
 
 UNIT_TEST(snapshot_random, blocks_are_stored_while_their_keys_move_and_go)
 {
-    struct run sum = run_seeds(change_blocks, LARGE_ROUNDS / 4);
+    struct run sum = run_seeds(change_blocks, LARGE_ROUNDS / 4, false);
     CU_ASSERT(sum.commits > 20);
     CU_ASSERT(sum.large > 100);
+}
+
+UNIT_TEST(snapshot_random, values_in_blocks_are_dropped_and_loaded_between_snapshots)
+{
+    CU_ASSERT(run_seeds(change_blocks, LARGE_ROUNDS / 4, true).parts_reads > 20);
+}
+
+UNIT_TEST_LARGE(snapshot_random, large_containers_are_dropped_and_loaded_between_snapshots)
+{
+    const struct run sum = run_seeds(change_large, LARGE_ROUNDS, true);
+    CU_ASSERT(sum.parts_reads > 100);
+    CU_ASSERT(sum.restarts > 5);
 }

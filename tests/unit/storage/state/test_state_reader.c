@@ -21,7 +21,7 @@ static uint64_t last_change(uint32_t key, uint64_t saves)
 static struct row_name name_of(uint32_t key, uint64_t index, char text[TEXT_BYTES])
 {
     (void)snprintf(text, TEXT_BYTES, "key-%u", key);
-    return (struct row_name){1, STATE_ROW_STRING, index, slice_of_string(text)};
+    return (struct row_name){1, STATE_ROW_STRING, index, slice_of_string(text), 0, 0};
 }
 
 static void save(uint64_t index)
@@ -87,8 +87,9 @@ UNIT_TEST(state_reader, another_version_of_a_row_is_not_taken_for_it)
     CU_ASSERT_EQUAL_FATAL(state_fixture_open(&fixture), RESULT_OK);
     save(1);
     save(2);
-    const struct row_name absent[] = {
-        name_of(3, 2, text), name_of(3, 3, text), {2, STATE_ROW_STRING, 1, SLICE_LITERAL("key-3")}};
+    const struct row_name absent[] = {name_of(3, 2, text),
+                                      name_of(3, 3, text),
+                                      {2, STATE_ROW_STRING, 1, SLICE_LITERAL("key-3"), 0, 0}};
     for (size_t i = 0; i < sizeof(absent) / sizeof(absent[0]); i++) {
         CU_ASSERT_EQUAL(state_store_read_row(fixture.store, &absent[i], &value), RESULT_NOT_FOUND);
     }
@@ -96,5 +97,57 @@ UNIT_TEST(state_reader, another_version_of_a_row_is_not_taken_for_it)
     CU_ASSERT_EQUAL(state_store_read_row(fixture.store, &present, &value), RESULT_OK);
     CU_ASSERT(is_value(&value, 3, 1));
     buf_deinit(&value);
+    state_fixture_deinit(&fixture);
+}
+
+static void add_part(enum state_row_type type, char number, const char *value, uint64_t index)
+{
+    const char key[] = {0, 0, 0, 0, 0, 0, 0, number};
+    state_fixture_add(
+        &fixture,
+        &(struct state_row){.slot = STATE_ROW_PARTS_SLOT_MIN,
+                            .type = type,
+                            .expiry_ms = STATE_ROW_NEVER,
+                            .modified_index = index,
+                            .key = slice_of(key, type == STATE_ROW_SLOT_REMOVED ? 0 : sizeof(key)),
+                            .value = slice_of_string(value)});
+}
+
+static void expect_parts(uint64_t oldest_index, const char *expected)
+{
+    const struct row_name name = {
+        1, STATE_ROW_LARGE_LIST, oldest_index, SLICE_LITERAL("list"), STATE_ROW_PARTS_SLOT_MIN, 0};
+    struct buf rows = {0};
+    struct buf values = {0};
+    CU_ASSERT_EQUAL(state_store_read_row(fixture.store, &name, &rows), RESULT_OK);
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&rows));
+    for (struct state_row row; bytes_left(&reader) > 0;) {
+        CU_ASSERT_EQUAL_FATAL(state_row_decode(&reader, &row), RESULT_OK);
+        buf_append_slice(&values, row.value);
+    }
+    CU_ASSERT(slice_equals(buf_slice(&values), slice_of_string(expected)));
+    buf_deinit(&rows);
+    buf_deinit(&values);
+}
+
+UNIT_TEST(state_reader, the_newest_version_of_each_part_is_read_from_all_files)
+{
+    state_fixture_init(&fixture);
+    CU_ASSERT_EQUAL_FATAL(state_fixture_open(&fixture), RESULT_OK);
+    add_part(STATE_ROW_PART, 2, "a", 1);
+    add_part(STATE_ROW_PART, 4, "b", 1);
+    add_part(STATE_ROW_PART, 6, "c", 1);
+    add_part(STATE_ROW_PART, 8, "d", 1);
+    save(1);
+    add_part(STATE_ROW_PART, 1, "X", 2);
+    add_part(STATE_ROW_PART, 4, "Y", 2);
+    add_part(STATE_ROW_REMOVED, 6, "", 2);
+    state_fixture_commit(&fixture, 2);
+    expect_parts(1, "XaYd");
+    add_part(STATE_ROW_SLOT_REMOVED, 0, "", 3);
+    state_fixture_commit(&fixture, 3);
+    add_part(STATE_ROW_PART, 3, "new", 4);
+    state_fixture_commit(&fixture, 4);
+    expect_parts(1, "new");
     state_fixture_deinit(&fixture);
 }

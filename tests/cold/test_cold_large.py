@@ -1,0 +1,139 @@
+"""test_cold_large.py -- values that snapshots store in parts also leave memory."""
+
+import json
+
+import pytest
+
+from cold_data import MEMORY_BYTES, TIERED, await_cold, figure
+from lib.cluster import PATIENT, Cluster, Error, Node, eventually
+
+COPIES = 25
+MB = 1 << 20
+WORDS = [f"{i:040}" for i in range(5000)]
+PAIRS = [word for i, text in enumerate(WORDS) for word in (i, text)]
+# For each type: how to make a value, how to change it, and how to read it whole.
+TYPES = {
+    "list": (["RPUSH", *WORDS], ["LSET", 2500, "new"], ["LRANGE", 0, -1]),
+    "hash": (["HSET", *PAIRS], ["HDEL", 7], ["HGETALL"]),
+    "set": (["SADD", *WORDS], ["SREM", WORDS[7]], ["SMEMBERS"]),
+    "zset": (["ZADD", *PAIRS], ["ZREMRANGEBYRANK", 10, 2000], ["ZRANGE", 0, -1, "WITHSCORES"]),
+    "json": (["JSON.SET", "$", json.dumps(WORDS)], ["JSON.SET", "$[9]", "1"], ["JSON.GET"]),
+    "bloom": (["BF.INSERT", "CAPACITY", 200_000, "ITEMS", *WORDS], ["BF.ADD", "new"], ["DUMP"]),
+}
+LENGTHS = {"list": "LLEN", "hash": "HLEN", "set": "SCARD", "zset": "ZCARD"}
+
+
+@pytest.fixture
+def new_cluster(new_cluster, shards):  # pytest does not find the parameters of an overridden fixture
+    return lambda nodes, options=(): new_cluster(nodes, [*PATIENT, *TIERED, *options])
+
+
+def run_on_all(node: Node, step: int) -> dict:
+    """Returns the one reply that all values of a type give."""
+    replies = {}
+    with node.client() as client:
+        for name, steps in TYPES.items():
+            command, *arguments = steps[step]
+            replies[name], *others = (client.ask(command, f"{name}:{i}", *arguments) for i in range(COPIES))
+            assert all(other == replies[name] for other in others), name
+    return replies
+
+
+def filled(cluster: Cluster) -> dict:
+    run_on_all(cluster.running(), 0)
+    await_cold(cluster.nodes)
+    run_on_all(cluster.running(), 1)
+    await_cold(cluster.nodes)
+    values = run_on_all(cluster.running(), 2)
+    assert values["list"] == [word.encode() for word in (*WORDS[:2500], "new", *WORDS[2501:])]
+    assert json.loads(values["json"]) == [*WORDS[:9], 1, *WORDS[10:]]
+    assert [len(values[name]) for name in ("hash", "set", "zset")] == [9998, 4999, 6018]
+    return values
+
+
+def test_large_values_stay_whole_through_a_restart_a_transfer_and_a_slot_move(new_cluster):
+    cluster = new_cluster(1, ["--snapshot-trailing-bytes=1"])
+    values = filled(cluster)
+    assert sum(figure(node, "cold_bytes") for node in cluster.nodes) > 3 * MEMORY_BYTES
+    cluster.running().restart()
+    assert run_on_all(cluster.running(), 2) == values
+    member, = cluster.start([cluster.prepare_member()])
+    member.wait_for_log("installed the snapshot")
+    await_cold([member])
+    assert run_on_all(member, 2) == values
+    cluster.add_shard()
+    assert cluster.control("rebalance").returncode == 0
+    cluster.settle()
+    assert run_on_all(cluster.nodes[-1], 2) == values
+    assert [figure(node, "cold_blocking_reads") for node in cluster.nodes] == [0] * len(cluster.nodes)
+
+
+def test_an_undone_script_leaves_large_values_as_they_were(new_cluster):
+    cluster = new_cluster(1)
+    values = filled(cluster)
+    script = "redis.call('LPOP', KEYS[1], 3000) redis.call('DEL', KEYS[2]) redis.call('RENAME', KEYS[3], KEYS[2]) " \
+             "while true do end"
+    with cluster.client() as client:
+        client.ask("CONFIG", "SET", "command-max-steps", 5_000_000)
+        for i in range(0, COPIES, 3):
+            assert isinstance(client("EVAL", script, 3, f"list:{i}", f"set:{i}", f"zset:{i}"), Error)
+        client.ask("SAVE")
+    assert run_on_all(cluster.running(), 2) == values
+    cluster.running().restart()
+    assert run_on_all(cluster.running(), 2) == values
+
+
+def test_lengths_and_sizes_read_no_value(new_cluster):
+    cluster = new_cluster(1)
+    run_on_all(cluster.running(), 0)
+    await_cold(cluster.nodes)
+    with cluster.client() as client:
+        for name, command in LENGTHS.items():
+            assert set(client.pipeline((command, f"{name}:{i}") for i in range(COPIES))) == {len(WORDS)}
+            assert min(client.pipeline(("MEMORY", "USAGE", f"{name}:{i}") for i in range(COPIES))) > 40 * len(WORDS)
+        assert client.text("LLEN", "set:0").startswith("WRONGTYPE")
+    assert [figure(node, "cold_reads") for node in cluster.nodes] == [0] * len(cluster.nodes)
+
+
+def members(bytes_each: int, total: int) -> list[str]:
+    """The members of a set whose size, as maxdata counts it, is about the total."""
+    return [f"{i:0{bytes_each}}" for i in range(total // (bytes_each + 48))]
+
+
+@pytest.mark.one_topology(1, "each shard decides alone")
+def test_each_line_of_the_list_of_pinned_data_holds_at_its_boundary(new_cluster):
+    node = new_cluster(1, ["--maxmemory=64mb", "--debug-value-memory=1"]).running()
+    cases = [
+        ([("SET", "k", "v" * 192)], 0), ([("SET", "k", "v" * 193)], 1),
+        ([("SET", "k", "v" * 4 * MB)], 1), ([("SET", "k", "v" * (4 * MB + 1))], 0),
+        ([("SADD", "k", *members(1000, 4 * MB - 2000))], 1), ([("SADD", "k", *members(1000, 4 * MB + 2000))], 0),
+        ([("JSON.SET", "k", "$", json.dumps(["v" * 1000] * 4000))], 1),
+        ([("JSON.SET", "k", "$", json.dumps(["v" * 1000] * 4200))], 0),
+        ([("HSET", "k", *PAIRS)], 1), ([("HSET", "k", *PAIRS), ("HEXPIRE", "k", 1000, "FIELDS", 1, 0)], 0),
+        ([("XADD", "k", "*", *PAIRS)], 0),
+    ]
+    with node.client() as client:
+        for number, (commands, cold) in enumerate(cases):
+            client.ask("FLUSHALL")
+            for command in *commands, ("SET", "marker", "v" * 1000), ("SAVE",):
+                client.ask(*command)
+            eventually(f"case {number} has {cold} cold values beside the marker",
+                       lambda cold=cold: figure(node, "hot_value_memory") == 0 and figure(node, "cold_keys") == 1 + cold)
+
+
+@pytest.mark.one_topology(1, "the limit is that of one shard")
+def test_long_collections_count_for_no_limit_while_they_would_fit_into_memory(new_cluster):
+    node = new_cluster(1, ["--maxmemory=100mb"]).running()
+    node.wrapper = ["prlimit", f"--data={256 * MB}"]
+    node.restart()
+    keys = [f"long:{i}" for i in range(20)]
+    script = "for _, key in ipairs(KEYS) do redis.call('LPOP', key) end return 1"
+    with node.client() as client:
+        for i in range(150):
+            eventually("the value is stored", lambda i=i: client.ask("SET", i, b"v" * MB))
+        for key in keys:
+            eventually("the list is stored", lambda key=key: client.ask("RPUSH", key, *["v" * 500] * 2000))
+        assert client.ask("EVAL", script, len(keys), *keys) == 1
+        for i in range(100):
+            eventually("the list is stored", lambda i=i: client.ask("RPUSH", f"more:{i}", *["v" * 500] * 2000))
+        eventually("the lists no longer fit", lambda: "OOM with maxdata" in client.text("EVAL", script, len(keys), *keys))
