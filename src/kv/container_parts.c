@@ -157,6 +157,7 @@ enum result container_parts_load(struct container_parts *parts, const struct sta
 {
     struct full_container *container = parts->container;
     const uint64_t before = container->count;
+    const uint64_t modified_index = parts->modified_index; /* Adding elements overwrites it. */
     if (row->type != STATE_ROW_PART || row->key.size != sizeof(uint64_t) ||
         parts->type->parts->restore(parts, bytes_read_u64_big_endian(row->key.bytes), row) !=
             RESULT_OK ||
@@ -164,7 +165,7 @@ enum result container_parts_load(struct container_parts *parts, const struct sta
         return RESULT_CORRUPT;
     }
     parts->awaited -= container->count - before;
-    parts->modified_index = max_u64(parts->modified_index, row->modified_index);
+    parts->modified_index = max_u64(modified_index, row->modified_index);
     parts->oldest_index = min_u64(parts->oldest_index, row->modified_index);
     if (parts->awaited == 0) {
         container->head.encoding = parts->awaited_encoding;

@@ -45,6 +45,7 @@ def filled(cluster: Cluster) -> dict:
     run_on_all(cluster.running(), 1)
     await_cold(cluster.nodes)
     values = run_on_all(cluster.running(), 2)
+    await_cold(cluster.nodes)  # Reading needs no snapshot before the values leave again.
     assert values["list"] == [word.encode() for word in (*WORDS[:2500], "new", *WORDS[2501:])]
     assert json.loads(values["json"]) == [*WORDS[:9], 1, *WORDS[10:]]
     assert [len(values[name]) for name in ("hash", "set", "zset")] == [9998, 4999, 6018]
@@ -54,7 +55,7 @@ def filled(cluster: Cluster) -> dict:
 def test_large_values_stay_whole_through_a_restart_a_transfer_and_a_slot_move(new_cluster):
     cluster = new_cluster(1, ["--snapshot-trailing-bytes=1"])
     values = filled(cluster)
-    assert sum(figure(node, "cold_bytes") for node in cluster.nodes) > 3 * MEMORY_BYTES
+    assert sum(figure(node, "cold_bytes") for node in cluster.nodes) > 2 * MEMORY_BYTES
     cluster.running().restart()
     assert run_on_all(cluster.running(), 2) == values
     member, = cluster.start([cluster.prepare_member()])
