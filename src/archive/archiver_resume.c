@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "archive/archive_log.h"
 #include "archive/archive_snapshot.h"
 #include "base/mem.h"
 #include "base/min_max.h"

@@ -10,6 +10,7 @@
 #include "replica/shard/shards_internal.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "command/transfer/import_mark.h"
