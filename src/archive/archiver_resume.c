@@ -63,7 +63,7 @@ uint64_t resume_begin_track(struct track *track, const struct archive_point *pub
 }
 
 /* A suspended archiver may upload a snapshot after retention has deleted the log that follows it.
- * A group that is not in the newest point would be read from there. */
+ * A group that is missing from the newest point would resume from that snapshot and find no log. */
 static bool skip_late_snapshots(struct archive *archive, struct track *track)
 {
     while (track->cut == 0 && track->snapshots_count > 1 &&

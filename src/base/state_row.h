@@ -90,8 +90,8 @@ enum state_layout {
     STATE_LAYOUT_PACKED, /* end to end, in small pages: for single reads; from LEVEL_COLD_VALUES */
 };
 
-/* Identifies one version of a key's row, or of the rows of its parts. Reading the latter yields
- * them all, encoded and in order. */
+/* Names a cold value: one version of a key's row, or all rows in parts_slot. A read of those rows
+ * yields them encoded and in order, and the keyspace checks their version. */
 struct row_name {
     uint32_t slot;
     enum state_row_type type;

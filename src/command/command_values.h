@@ -13,7 +13,7 @@
  *
  * From LEVEL_WHOLE_TRANSACTIONS on, no rule applies while all data fits into memory, and a refusal
  * undoes the whole script or transaction (replica/apply/exec_values.h). No rule counts collections
- * of over 1,024 elements while those would all fit into memory (keyspace_weigh_long).
+ * of over 1,024 elements while all values with parts fit beside the pinned data.
  */
 #ifndef QUORUM_COMMAND_COMMAND_VALUES_H
 #define QUORUM_COMMAND_COMMAND_VALUES_H

@@ -64,6 +64,7 @@ struct container_parts {
     enum value_encoding awaited_encoding;
     bool is_stored; /* the store may hold rows of its slot */
     bool is_orphan; /* its key is gone */
+    bool was_huge;  /* older files may have too many rows of its slot for one load */
     bool is_held;   /* and the container is this one's to free */
     bool is_walked; /* the walk is in its middle: */
     /* For dense_parts.h: the index of each part's last change; also of parts at the end
@@ -89,7 +90,7 @@ struct container_parts {
 /* What remains in memory of a container with parts while its key is a stub
  * (keyspace/keyspace_cold.h). The stub owns it, and it keeps the rows of its slot alive. */
 struct dropped_parts {
-    struct container_parts_shared *shared; /* NULL: its slot is dead */
+    struct container_parts_shared *shared; /* NULL: its rows are marked for deletion */
     struct list link;
     uint32_t slot; /* these four as in struct container_parts */
     uint32_t database_slot;
@@ -137,10 +138,10 @@ void container_parts_moved(const struct container *container, uint32_t database_
 
 /* ---- Dropping and loading ---- */
 
-/* Takes the parts from a container whose rows are saved, and keeps those rows. */
+/* Frees the parts of a saved container but keeps its rows. Returns what a load needs. */
 struct dropped_parts *container_parts_drop(struct container_parts *parts);
 
-/* Returns a copy of the model, which is linked to its shared. */
+/* Allocates a copy of model, and adds it to model->shared->dropped. */
 struct dropped_parts *dropped_parts_create(const struct dropped_parts *model);
 
 /* Its rows are dead from now on. */

@@ -152,7 +152,7 @@ static void trim_if_short(struct server *server)
     }
     queue_memory_trim_all();
     const bool is_urgent = is_tight && memory->free_bytes < memory->usable_bytes / 8;
-    /* The values that those loads have displaced may have left as many gaps in the heap. */
+    /* Loads of cold values displace others, which can leave as many bytes of gaps in the heap. */
     const bool has_loaded_much = is_tight && server->untrimmed_bytes > memory->free_bytes / 2;
     if (has_loaded_much ||
         server->loop.now_ms >=

@@ -138,3 +138,15 @@ def test_long_collections_count_for_no_limit_while_they_would_fit_into_memory(ne
         for i in range(100):
             eventually("the list is stored", lambda i=i: client.ask("RPUSH", f"more:{i}", *["v" * 500] * 2000))
         eventually("the lists no longer fit", lambda: "OOM with maxdata" in client.text("EVAL", script, len(keys), *keys))
+
+
+@pytest.mark.one_topology(1, "the limit is that of one shard")
+def test_a_restarted_node_limits_reads_of_long_collections_before_its_first_write(new_cluster):
+    node = new_cluster(1).running()
+    node.wrapper = ["prlimit", f"--data={256 * MB}"]
+    keys = [f"long:{i}" for i in range(80)]
+    for key in keys:
+        node.ask("SADD", key, *members(500, MB))
+    node.ask("SAVE")
+    node.restart()
+    assert "OOM with maxdata" in node.text("SINTERCARD", len(keys), *keys)

@@ -465,8 +465,9 @@ uint64_t command_extent_points(const struct command_context *context)
     reading.reply = &nowhere;
     const struct item *item =
         keyspace_peek(context->keyspace, context->database, context->arguments[search.stores + 1]);
-    if (item != NULL && keyspace_item_type(item) == VALUE_TYPE_ZSET &&
-        !keyspace_item_is_cold(item)) {
+    if (item != NULL && keyspace_item_is_cold(item)) {
+        count = keyspace_item_facts(item).count; /* The area may have all of its members. */
+    } else if (item != NULL && keyspace_item_type(item) == VALUE_TYPE_ZSET) {
         search.set = sorted_set_of_const(keyspace_item_container(context->keyspace, item));
         if (read_options(&reading, &search)) {
             geo_shape_prepare(&search.shape);

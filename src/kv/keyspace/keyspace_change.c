@@ -115,7 +115,7 @@ bool keyspace_change_end(struct keyspace_change *change)
     keyspace->databases[change->database].memory.item_bytes += bytes - change->bytes_before;
     keyspace->spare_bytes -= grown < keyspace->spare_bytes ? grown : keyspace->spare_bytes;
     if (!is_removed) {
-        /* Without a change, the key would keep its row, and no row would name the new parts. */
+        /* Only a changed key gets a new row, and new parts need a row that refers to them. */
         if (has_changed) {
             large_containers_watch(&keyspace->large, keyspace->databases[change->database].slot,
                                    container);

@@ -56,6 +56,7 @@ static bool is_loose(const struct keyspace *keyspace, const struct item *item)
         return item_box(item)->size <= COLD_VALUE_BYTES_MAX;
     }
     return container->type != VALUE_TYPE_STREAM && !item_is_timed(item) &&
+           (item_parts(item) == NULL || !item_parts(item)->was_huge) &&
            (container_memory(container) >= COLD_VALUE_BYTES_MIN
                 ? keyspace_item_loadable_bytes(item) > 0
                 : keyspace->cold.drops_small);
@@ -368,6 +369,7 @@ static struct container *assemble(const struct keyspace *keyspace, const struct 
     bool is_sound = true;
     while (is_sound && bytes_left(&reader) > 0) {
         is_sound = state_row_decode(&reader, &row) == RESULT_OK &&
+                   row.modified_index <= dropped->modified_index &&
                    container_parts_load(parts, &row) == RESULT_OK;
     }
     if (is_sound && parts->awaited == 0 && container_data_bytes(container) == dropped->data_bytes) {

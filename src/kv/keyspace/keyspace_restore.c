@@ -108,6 +108,7 @@ static enum result restore_part(struct keyspace *keyspace, const struct state_ro
         keyspace_resize_data(keyspace, database, CONTAINER_EMPTY_DATA_BYTES,
                              container_data_bytes(container));
         keyspace_watch_fields(keyspace, database, item);
+        large_containers_watch(&keyspace->large, database->slot, item_container(item));
         cold_count(keyspace, database, item);
         cold_note_restored(keyspace, database, item);
     }

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "kv/keyspace/garbage.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/types/type_table.h"
 
 /* ---- Life ---- */
@@ -48,22 +49,29 @@ static bool is_large(const struct container *container)
 void large_containers_watch(struct large_containers *large, uint32_t database_slot,
                             struct container *container)
 {
-    if (container->is_pack || container_parts_of(container) != NULL || !is_large(container)) {
-        return;
+    struct container_parts *parts = container_parts_of(container);
+    if (parts == NULL && !container->is_pack && is_large(container)) {
+        parts =
+            container_parts_create(&large->shared, large->shared.next_slot++, database_slot,
+                                   container_as_full(container), &container_types[container->type]);
+        parts->modified_index = parts->oldest_index = large->shared.window->applied_index;
+        parts->type->parts->begin(parts);
     }
-    struct container_parts *parts =
-        container_parts_create(&large->shared, large->shared.next_slot++, database_slot,
-                               container_as_full(container), &container_types[container->type]);
-    parts->modified_index = parts->oldest_index = large->shared.window->applied_index;
-    parts->type->parts->begin(parts);
+    if (parts != NULL && container_data_bytes(container) > 2 * (uint64_t)COLD_VALUE_BYTES_MAX) {
+        parts->was_huge = true;
+    }
 }
 
 void large_containers_unwatch(struct full_container *container)
 {
     struct container_parts *parts = container->parts;
-    if (parts != NULL && container->count <= LARGE_CONTAINER_ELEMENTS_MIN / 2 &&
-        container->bytes <= parts->type->parts->small_bytes_max / 2 &&
-        !parts->type->parts->is_permanent && container_parts_is_past(parts)) {
+    if (parts == NULL || parts->type->parts->is_permanent || !container_parts_is_past(parts)) {
+        return;
+    }
+    const bool is_small = container->count <= LARGE_CONTAINER_ELEMENTS_MIN / 2 &&
+                          container->bytes <= parts->type->parts->small_bytes_max / 2;
+    if (is_small ||
+        (parts->was_huge && container_data_bytes(&container->head) <= COLD_VALUE_BYTES_MAX)) {
         (void)container_parts_release(parts);
     }
 }

@@ -22,7 +22,7 @@ struct large_containers {
     /* The first of the dead slots, which the running snapshot drops. */
     uint32_t leaving_count;
     uint32_t leaving_at; /* of the walk */
-    /* While rows are restored: the keys of large values, later in the order of their slots. */
+    /* While rows are restored: the keys of large values. The first part sorts them by slot. */
     struct restored_value {
         struct item *item;
         uint64_t count; /* of its elements; 0: it has them all */
@@ -48,7 +48,8 @@ void large_containers_watch(struct large_containers *large, uint32_t database_sl
 
 /* Takes its parts from a container that has shrunk to half of the limits above, unless the running
  * snapshot needs them. Its key has just been stamped, so the next snapshot writes it as one row.
- * Some types keep their parts (is_permanent). */
+ * Some types keep their parts (is_permanent). A container that was huge also loses them when it
+ * becomes small enough to be dropped, and large_containers_watch then gives it a new slot. */
 void large_containers_unwatch(struct full_container *container);
 
 /* The database with a slot is flushed; who owns its containers keeps them. */

@@ -55,7 +55,7 @@ struct metering {
 /* Sets the limits in the header of the leader's next entry. */
 void metering_set_limits(const struct replica *replica, struct entry_header *header);
 
-/* Replaces the values_rule with VALUES_FIT, or with one that was in use earlier. */
+/* Sets values_rule, and tells the keyspace whether long collections count. */
 void metering_use_values_rule(struct replica *replica, uint64_t rule);
 
 /* The data_bytes_max that lets the present data grow by room bytes; UINT64_MAX: no limit. */

@@ -185,9 +185,12 @@ static void review(struct replica *replica)
     if (options->value_bytes_max != 0) {
         keyspace_drop_small_values(replica->keyspace);
     }
+    const bool fits_parts = cold_limit_fits_parts(replica);
     keyspace_spare_parts(replica->keyspace, options->value_bytes_max == 0 &&
-                                                cold->values_bytes_cap == 0 &&
-                                                cold_limit_fits_parts(replica));
+                                                cold->values_bytes_cap == 0 && fits_parts);
+    /* This is for reads. Each entry replaces it with the leader's choice. */
+    keyspace_weigh_long(replica->keyspace, !fits_parts && keyspace_level(replica->keyspace) >=
+                                                              LEVEL_WHOLE_TRANSACTIONS);
     /* The files of a fetched snapshot are about to replace those that have the rows. */
     const bool may_drop = cold->is_on && replica->receive->phase < RECEIVE_LOADING;
     keyspace_limit_values(replica->keyspace, may_drop ? cold->values_bytes_max : UINT64_MAX,

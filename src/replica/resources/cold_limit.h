@@ -4,8 +4,8 @@
  * the memory limit. The rest holds the most used values, and those that no snapshot has yet. When
  * the latter take a quarter of it, a snapshot begins. At half, heavy writes wait
  * (write/value_gate.h). At three quarters, applying waits between entries until that snapshot is
- * saved. Values with parts are cheap to save and often keep changing, so they are left out of both
- * sides of that count while they would all fit beside the pinned data.
+ * saved. Values with parts are cheap to save and often keep changing. While all of them fit beside
+ * the pinned data, their unsaved bytes are subtracted from both the unsaved total and its limit.
  *
  * Unsaved values are never pinned, because evicting other keys would not free them. A leader that
  * lacks disk space lets no more values change (apply/metering.h). A follower that lacks it stops
@@ -72,7 +72,7 @@ bool cold_limit_is_needed(const struct replica *replica);
  * paused. True: there is more to do. */
 bool cold_limit_turn(struct replica *replica);
 
-/* Whether the values with parts could all be pinned. */
+/* Whether memory could hold the pinned data plus all values with parts. */
 bool cold_limit_fits_parts(const struct replica *replica);
 
 /* The memory of the values that wait for a snapshot, and the most that they can have. */

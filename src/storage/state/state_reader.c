@@ -127,7 +127,7 @@ static enum result read_value(struct state_cursor *cursor, const struct row_name
     return RESULT_OK;
 }
 
-/* Moves the rows before that one from older to merged, and skips an older version of it. */
+/* Copies the rows that sort before row from older to merged, and skips the old version of row. */
 static void keep_before(struct bytes_reader *older, const struct state_row *row, struct buf *merged)
 {
     struct bytes_reader next = *older;
@@ -141,7 +141,8 @@ static void keep_before(struct bytes_reader *older, const struct state_row *row,
     }
 }
 
-/* Applies the file's rows of a slot to those of the older files. It never returns RESULT_OK. */
+/* Applies the file's rows of a slot to those of the older files. On success it returns
+ * RESULT_NOT_FOUND, so that the caller goes on to the next file. */
 static enum result merge_parts(struct state_cursor *cursor, uint32_t slot, struct buf *rows)
 {
     const uint64_t highest = UINT64_MAX;

@@ -122,9 +122,9 @@ struct state_store_row {
 bool state_store_take_row(struct state_store *store, struct state_store_row *out);
 void state_store_leave_rows(struct state_store *store);
 
-/* Appends the verified value of one row, in the caller's thread, or in a forked process.
- * RESULT_NOT_FOUND, not logged: no
- * file has that version of the row. Other failures are logged. */
+/* Replaces the contents of out with a verified value, or with the rows of its parts. It runs in the
+ * caller's thread, or in a forked process. RESULT_NOT_FOUND, not logged: no file has that version.
+ * Other failures are logged. */
 MUST_CHECK enum result state_store_read_row(struct state_store *store, const struct row_name *name,
                                             struct buf *out);
 
