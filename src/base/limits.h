@@ -34,6 +34,8 @@
 #define LIMIT_RANDOM_PICKS (1024 * 1024)
 /* Hard ceiling of proto-max-bulk-len; a value, an entry and a frame must hold one. */
 #define LIMIT_BULK_BYTES (512u * 1024 * 1024)
+/* The largest value that can leave memory under maxdata. */
+#define LIMIT_COLD_VALUE_BYTES (4 * 1024 * 1024)
 
 /* An entry is cut here; one larger command is an entry of its own. Small enough that a message with
  * it is one frame, and that what copies and hashes it finds it in the processor's cache. */

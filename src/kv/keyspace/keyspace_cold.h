@@ -17,13 +17,14 @@
 #ifndef QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
 #define QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
 
+#include "base/limits.h"
 #include "base/state_row.h"
 #include "kv/keyspace/keyspace.h"
 
 enum {
     /* Only values in this range are dropped. Dropping a smaller one would free too little. */
     COLD_VALUE_BYTES_MIN = 128,
-    COLD_VALUE_BYTES_MAX = 4 * 1024 * 1024,
+    COLD_VALUE_BYTES_MAX = LIMIT_COLD_VALUE_BYTES,
     /* Such a value counts as at least this part of its row, so that maxdata bounds the files too.
      */
     COLD_ROW_DIVISOR = 2,

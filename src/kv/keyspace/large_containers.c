@@ -4,9 +4,9 @@
 #include "kv/keyspace/large_containers.h"
 
 #include "base/assert.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "kv/keyspace/garbage.h"
-#include "kv/keyspace/keyspace_cold.h"
 #include "kv/types/type_table.h"
 
 /* ---- Life ---- */
@@ -57,7 +57,7 @@ void large_containers_watch(struct large_containers *large, uint32_t database_sl
         parts->modified_index = parts->oldest_index = large->shared.window->applied_index;
         parts->type->parts->begin(parts);
     }
-    if (parts != NULL && container_data_bytes(container) > 2 * (uint64_t)COLD_VALUE_BYTES_MAX) {
+    if (parts != NULL && container_data_bytes(container) > 2 * (uint64_t)LIMIT_COLD_VALUE_BYTES) {
         parts->was_huge = true;
     }
 }
@@ -71,7 +71,7 @@ void large_containers_unwatch(struct full_container *container)
     const bool is_small = container->count <= LARGE_CONTAINER_ELEMENTS_MIN / 2 &&
                           container->bytes <= parts->type->parts->small_bytes_max / 2;
     if (is_small ||
-        (parts->was_huge && container_data_bytes(&container->head) <= COLD_VALUE_BYTES_MAX)) {
+        (parts->was_huge && container_data_bytes(&container->head) <= LIMIT_COLD_VALUE_BYTES)) {
         (void)container_parts_release(parts);
     }
 }
