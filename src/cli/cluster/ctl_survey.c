@@ -404,8 +404,8 @@ static redisReply *ask_first(const struct ctl_target *target, char *error)
     return info;
 }
 
-static int take_once(const struct ctl_target *targets, int targets_count, struct ctl_survey *out,
-                     char (*errors)[CTL_ERROR_BYTES])
+int ctl_survey_take_once(const struct ctl_target *targets, int targets_count,
+                         struct ctl_survey *out, char (*errors)[CTL_ERROR_BYTES])
 {
     *out = (struct ctl_survey){.leader = -1};
     redisReply *info = NULL;
@@ -437,17 +437,18 @@ int ctl_survey_take_quietly(const struct ctl_target *targets, int targets_count,
                             struct ctl_survey *out, char (*errors)[CTL_ERROR_BYTES])
 {
     enum { TRANSFER_US = 200000 };
-    const int answered = take_once(targets, targets_count, out, errors);
+    const int answered = ctl_survey_take_once(targets, targets_count, out, errors);
     bool may_transfer = out->nodes_count > 1 && !ctl_survey_is_well(out);
     for (int i = 0; i < out->nodes_count; i++) {
-        may_transfer &= out->nodes[i].is_reachable;
+        may_transfer &= out->nodes[i].is_reachable && out->nodes[i].term > 0 &&
+                        out->nodes[i].term != CTL_UNKNOWN;
     }
     if (!may_transfer) {
         return answered;
     }
     ctl_survey_release(out);
     (void)usleep(TRANSFER_US);
-    return take_once(targets, targets_count, out, errors);
+    return ctl_survey_take_once(targets, targets_count, out, errors);
 }
 
 int ctl_survey_take(const struct ctl_target *targets, int targets_count, struct ctl_survey *out)

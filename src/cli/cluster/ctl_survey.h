@@ -111,6 +111,10 @@ int ctl_survey_take(const struct ctl_target *targets, int targets_count, struct 
 int ctl_survey_take_quietly(const struct ctl_target *targets, int targets_count,
                             struct ctl_survey *out, char (*errors)[CTL_ERROR_BYTES]);
 
+/* The same, but it does not wait for a transfer of leadership to end. */
+int ctl_survey_take_once(const struct ctl_target *targets, int targets_count,
+                         struct ctl_survey *out, char (*errors)[CTL_ERROR_BYTES]);
+
 /* Surveys one shard. False, with the cause in error (CTL_ERROR_BYTES): no node of it answers. */
 bool ctl_survey_take_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
                            struct ctl_survey *out, char *error);

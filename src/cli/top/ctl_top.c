@@ -154,7 +154,7 @@ static void take_look(struct watch *watch, const struct buf *writes)
     ctl_survey_release(&look->survey);
     look->unix_ms = (int64_t)ctl_clock_ms(CLOCK_REALTIME);
     int answered =
-        ctl_survey_take_quietly(watch->targets, watch->targets_count, &look->survey, errors);
+        ctl_survey_take_once(watch->targets, watch->targets_count, &look->survey, errors);
     if (answered < 0) {
         (void)snprintf(watch->error, sizeof(watch->error), "%s", errors[0]);
         keep_members(watch);
