@@ -115,7 +115,7 @@ def test_a_transaction_beyond_the_memory_changes_nothing(new_cluster, is_thoroug
 @pytest.mark.one_topology(1, "across shards, a script waits for lent values without holding up any node")
 def test_the_price_of_undeclared_keys_undoes_the_whole_transaction(new_cluster):
     cluster = new_cluster(1, ["--maxdata=1gb", "--command-max-steps=2000000"])
-    script = ("EVAL", "for i = 0, 3999 do redis.call('STRLEN', i) end", 0)
+    script = ("EVAL", "for i = 0, 3999 do redis.call('GET', i) end", 0)
     with cluster.client() as client:
         client.pipeline(("SET", i, value_of(i)) for i in range(4000))
         client.ask("RPUSH", "list", *range(4000))

@@ -150,10 +150,14 @@ for i = 0, ARGV[1] - 1 do count = count + redis.call(ARGV[2], 'key:' .. i, unpac
 return count"""
 
 
+def count_bits(keys: int) -> int:
+    return sum(int.from_bytes(value_of(i), "big").bit_count() for i in range(keys))
+
+
 def test_a_script_that_uses_every_key_ends_with_a_reply(new_cluster):
     cluster = filled(new_cluster)
     with cluster.client() as client:
-        assert client.ask("EVAL", EVERY_KEY, 0, KEYS, "STRLEN") == KEYS * VALUE_BYTES
+        assert client.ask("EVAL", EVERY_KEY, 0, KEYS, "BITCOUNT") == count_bits(KEYS)
         assert client.ask("EVAL", EVERY_KEY, 0, KEYS, "EXPIRE", 1000) == KEYS
     await_cold(cluster.nodes)
     check(cluster.running())
@@ -164,7 +168,7 @@ def test_a_script_pays_for_undeclared_keys_and_is_undone_at_its_budget(new_clust
     cluster = filled(new_cluster)
     with cluster.client() as client:
         client.ask("CONFIG", "SET", "command-max-steps", 2_000_000)
-        assert client.ask("EVAL", EVERY_KEY, 0, 1000, "STRLEN") == 1000 * VALUE_BYTES
+        assert client.ask("EVAL", EVERY_KEY, 0, 1000, "BITCOUNT") == count_bits(1000)
         assert "command-max-steps" in client("EVAL", EVERY_KEY, 0, KEYS, "APPEND", "!")
     await_cold(cluster.nodes)
     check(cluster.running())
@@ -257,7 +261,7 @@ def test_the_script_debugger_reads_cold_values(new_cluster):
     cluster = filled(new_cluster)
     with cluster.client() as client:
         client.ask("SCRIPT", "DEBUG", "YES")
-        client.ask("EVAL", EVERY_KEY, 0, 100, "STRLEN")
+        client.ask("EVAL", EVERY_KEY, 0, 100, "BITCOUNT")
         client.send("continue")
         # The node's merges replace the files that the debugger is reading.
         with cluster.client() as writer:
@@ -265,7 +269,7 @@ def test_the_script_debugger_reads_cold_values(new_cluster):
                 writer.ask("INCR", "counter")
                 writer.ask("SAVE")
         client.read()
-        assert client.read() == 100 * VALUE_BYTES
+        assert client.read() == count_bits(100)
 
 
 def damage_a_row(node: Node) -> int:
