@@ -15,8 +15,9 @@ enum { ABANDONED_SECONDS = 24 * 3600, EXTRA_SETS_MAX = 2 };
 /* Sets take varying times to complete. Up to this fraction of the interval is not late. */
 enum { LATENESS_DIVISOR = 24 };
 
-uint32_t archive_keep_from(const struct archive_object *objects, uint32_t count,
-                           struct archive_keep keep)
+/* As archive_keep_from, but returns count if all sets together do not reach back far enough. */
+static uint32_t find_enough(const struct archive_object *objects, uint32_t count,
+                            struct archive_keep keep)
 {
     uint64_t counted = 0;
     uint64_t counted_key = 0;
@@ -33,7 +34,14 @@ uint32_t archive_keep_from(const struct archive_object *objects, uint32_t count,
             return at;
         }
     }
-    return 0;
+    return count;
+}
+
+uint32_t archive_keep_from(const struct archive_object *objects, uint32_t count,
+                           struct archive_keep keep)
+{
+    const uint32_t from = find_enough(objects, count, keep);
+    return from == count ? 0 : from;
 }
 
 bool archive_set_read_stamp(struct archive *archive, const struct archive_object *set,
@@ -72,6 +80,17 @@ static uint32_t prefer_pinned(struct archive *archive, const struct archive_obje
     return from;
 }
 
+/* Finds out whether sets before the oldest one were deleted without a note, as in a full store. */
+static bool find_unnoted(struct archive *archive, const struct archive_object *oldest, bool *out)
+{
+    struct archive_point point;
+    bool is_noted = false;
+    const bool is_read = archive_find_note(archive, ARCHIVE_KEPT, oldest, &is_noted) &&
+                         (is_noted || archive_set_load(archive, oldest, &point));
+    *out = is_read && !is_noted && point.previous != 0;
+    return is_read || archive_is_damaged(archive);
+}
+
 /* Finds the first object of the oldest key to keep. Its key is 0 if nothing is to be deleted. */
 static bool find_oldest_kept(struct archive *archive, struct archive_keep keep,
                              struct archive_object *out)
@@ -81,7 +100,7 @@ static bool find_oldest_kept(struct archive *archive, struct archive_keep keep,
     struct archive_object *firsts = sets.items;
     const uint32_t keys = sets.count;
     struct archive_object *stamped = mem_alloc_zeroed(keys + 1, sizeof(*stamped));
-    for (uint32_t i = 0; i < keys && keys > keep.count && is_read; i++) {
+    for (uint32_t i = 0; i < keys && keys >= keep.count && is_read; i++) {
         int64_t stamp_ms;
         is_read = archive_set_read_stamp(archive, &firsts[i], &stamp_ms);
         stamped[i] = (struct archive_object){.key = firsts[i].key, .detail = (uint64_t)stamp_ms};
@@ -91,6 +110,9 @@ static bool find_oldest_kept(struct archive *archive, struct archive_keep keep,
     bool deletes = from > 0;
     is_read = is_read && (deletes || keys == 0 ||
                           archive_find_note(archive, ARCHIVE_EXPIRING, firsts, &deletes));
+    if (is_read && !deletes && keys >= keep.count && find_enough(stamped, keys, keep) < keys) {
+        is_read = find_unnoted(archive, firsts, &deletes);
+    }
     *out = keys > 0 && deletes ? firsts[from] : (struct archive_object){.key = 0};
     mem_free(stamped);
     mem_free(firsts);
@@ -209,13 +231,21 @@ static bool note_kept(struct archive *archive, const struct archive_point *point
            archive_tree_delete(&notes, point->set, UINT64_MAX);
 }
 
-/* A full store refuses the notes. The sets are deleted anyway, to free space. */
-static bool expire_sets(struct archive *archive, const struct archive_point *kept, bool *is_noted)
+/* A full store refuses the notes. The deletion continues, and tries them again after each step that
+ * may have freed space. False: the archiver is stopping. */
+static bool try_notes(struct archive *archive, const struct archive_point *kept, bool *is_noted)
 {
     const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_EXPIRING, NULL);
-    *is_noted = archive_tree_put_note(&notes, kept->set, 0, "") && note_kept(archive, kept);
-    return (*is_noted || archive->outcome != STORE_STOPPED) &&
-           delete_from(archive, ARCHIVE_SETS, NULL, kept->set, UINT64_MAX);
+    *is_noted =
+        *is_noted || (archive_tree_put_note(&notes, kept->set, 0, "") && note_kept(archive, kept));
+    return *is_noted || archive->outcome != STORE_STOPPED;
+}
+
+static bool expire_sets(struct archive *archive, const struct archive_point *kept, bool *is_noted)
+{
+    return try_notes(archive, kept, is_noted) &&
+           delete_from(archive, ARCHIVE_SETS, NULL, kept->set, UINT64_MAX) &&
+           try_notes(archive, kept, is_noted);
 }
 
 bool archive_find_note(struct archive *archive, enum archive_kind kind,
@@ -243,6 +273,7 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
         const struct archive_group *group = &groups.items[i];
         is_done = delete_from(archive, ARCHIVE_SNAPSHOTS, group, UINT64_MAX, point->set) &&
                   delete_from(archive, ARCHIVE_FILES, group, point->set, UINT64_MAX) &&
+                  try_notes(archive, point, &is_noted) &&
                   delete_from(archive, ARCHIVE_ABANDONED, group, point->set, UINT64_MAX) &&
                   delete_from(archive, ARCHIVE_LOG, group, log_ends[i], UINT64_MAX) &&
                   (log_ends[i] == 0 || log_ends[i] == UINT64_MAX ||

@@ -5,6 +5,9 @@
  * note in the folder "expiring" exists until those objects are gone too. It distinguishes them from
  * the objects of a set whose manifest was lost. The note in the folder "kept" stays, so that the
  * late upload of a suspended archiver cannot bring an expired set back.
+ *
+ * A store that accepts only deletions cannot record anything that a late upload could not undo. So
+ * the notes are written as soon as it has space, at the latest by the next call.
  */
 #ifndef QUORUM_ARCHIVE_ARCHIVE_RETENTION_H
 #define QUORUM_ARCHIVE_ARCHIVE_RETENTION_H

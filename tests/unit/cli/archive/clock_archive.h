@@ -1,4 +1,4 @@
-/* clock_archive.h -- an archive of shards whose clocks a test sets, for test_archive_clocks.c. */
+/* clock_archive.h -- an archive of shards whose clocks a test sets. */
 #ifndef QUORUM_TESTS_UNIT_CLI_ARCHIVE_CLOCK_ARCHIVE_H
 #define QUORUM_TESTS_UNIT_CLI_ARCHIVE_CLOCK_ARCHIVE_H
 

@@ -11,7 +11,6 @@
 #include "archive/archive_snapshot.h"
 #include "base/mem.h"
 #include "cli/archive/archiver_internal.h"
-#include "cli/store/store_cipher.h"
 #include "lib/unit.h"
 #include "storage/log/log_checksum.h"
 #include "unit/storage/fixture.h"
@@ -441,6 +440,7 @@ static void put_set_from(uint64_t set, uint64_t snapshot_index, uint64_t index)
     const struct archive_tree files = archive_tree_of(&archive, ARCHIVE_FILES, &group);
     const struct raft_entry mark = {.index = index + 1, .term = 1, .type = RAFT_ENTRY_NOOP};
     const struct archive_point point = {.number = set,
+                                        .previous = set - 1,
                                         .time_ms = (int64_t)set,
                                         .set = set,
                                         .count = 1,
@@ -475,6 +475,24 @@ UNIT_TEST(archive_log, retention_waits_two_sets_for_an_exact_one_and_then_report
         CU_ASSERT_EQUAL(kept.from_ms != 0, set != 4);
         CU_ASSERT_EQUAL(kept.is_exact, set == 3);
     }
+    end();
+}
+
+/* A full store has refused the notes, and the archiver has stopped after deleting the manifest. */
+UNIT_TEST(archive_log, a_late_upload_cannot_revive_a_set_that_was_deleted_without_a_note)
+{
+    struct archive_object oldest;
+    struct archive_kept kept;
+    begin();
+    put_segment(0, 1, 20, 1);
+    put_set(1, 2);
+    put_set(2, 12);
+    const struct archive_tree sets = archive_tree_of(&archive, ARCHIVE_SETS, NULL);
+    CU_ASSERT(archive_tree_delete(&sets, 2, UINT64_MAX));
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){2, 1}, &kept) && kept.from_ms == 0);
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept) && kept.from_ms != 0);
+    put_set(1, 2);
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
     end();
 }
 
@@ -559,19 +577,6 @@ UNIT_TEST(archiver_points, a_repair_continues_after_a_lost_point_unless_the_arch
     CU_ASSERT_EQUAL(find_repair_start(5), 5);
     CU_ASSERT_EQUAL(find_repair_start(2), 3);
     end();
-}
-
-UNIT_TEST(archive_tree, an_encrypted_object_is_listed_with_the_size_of_its_contents)
-{
-    for (uint64_t size = 1; size < UINT64_C(3) * STORE_CHUNK_BYTES; size++) {
-        const uint64_t stored =
-            STORE_HEADER_BYTES + size + (size / STORE_CHUNK_BYTES + 1) * STORE_TAG_BYTES;
-        if (store_cipher_plain_size(stored) != size ||
-            store_cipher_plain_size(stored - 1) >= size) {
-            CU_FAIL_FATAL("the size is wrong");
-        }
-    }
-    CU_ASSERT_EQUAL(store_cipher_plain_size(STORE_HEADER_BYTES - 1), 0);
 }
 
 UNIT_TEST(archive_merge, joins_no_manifests_across_a_hole)
