@@ -206,6 +206,8 @@ enum {
     LEVEL_FREE_LENGTHS = 7,
     /* A recovered target that lacks the end of a completed move records that move as cancelled. */
     LEVEL_LOST_MOVES = 7,
+    /* RANDOMKEY never returns an expired key, however many wait to be removed. */
+    LEVEL_LIVING_PICKS = 7,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,

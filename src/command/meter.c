@@ -467,7 +467,7 @@ static void run_handler(struct command_context *context)
     const struct command *command = context->command;
     if ((command->level < LEVEL_MODULE_TYPES || command->first_key == 0) &&
         command->id != COMMAND_COPY && command->id != COMMAND_DUMP &&
-        command->id != COMMAND_RESTORE) {
+        command->id != COMMAND_RESTORE && command->id != COMMAND_RANDOMKEY) {
         command->handler(context);
         return;
     }

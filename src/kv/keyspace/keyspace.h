@@ -300,9 +300,8 @@ void keyspace_for_each(struct keyspace *keyspace, uint32_t database, keyspace_vi
                        void *context);
 
 /* A key by chance that is not due, or NULL when there is none. What prng gives and the contents
- * decide which one: it is the same on all nodes with the same hash seed. While thousands of due
- * keys wait to be removed and hardly any other is there, it may be one of them (as in Redis's
- * replicas). */
+ * decide which one: it is the same on all nodes with the same hash seed. Below
+ * LEVEL_LIVING_PICKS it may be a due key, if thousands wait to be removed. This may pause. */
 const struct item *keyspace_random_item(struct keyspace *keyspace, uint32_t database,
                                         struct prng *prng);
 

@@ -11,6 +11,8 @@
  */
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/level.h"
+#include "base/pause.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_internal.h"
 
@@ -18,8 +20,9 @@ enum {
     /* What is left of a draw when it is to be below 8. */
     CELL_DRAW_SHIFT = 61,
     CELL_DRAWS_MAX = 1024,
-    /* Some 0.5 ms. */
+    /* About 0.5 ms. It applies below LEVEL_LIVING_PICKS. */
     DUE_LOOKS_MAX = 2048,
+    DUE_LOOK_STEPS = 8,
     /* About 2 ms. */
     HIDDEN_LOOKS_MAX = 16384,
 };
@@ -75,11 +78,18 @@ const struct item *keyspace_random_item(struct keyspace *keyspace, uint32_t data
     }
     /* Hardly any cell has a key that is not due: the next one from here on. */
     uint64_t cells = dict_cells_count(dict);
+    const bool takes_due = keyspace_level(keyspace) < LEVEL_LIVING_PICKS;
     for (uint64_t i = 1; i < cells && pick.living_count == 0; i++) {
-        if (pick.due_count >= DUE_LOOKS_MAX || pick.hidden_count >= HIDDEN_LOOKS_MAX) {
+        if (takes_due &&
+            (pick.due_count >= DUE_LOOKS_MAX || pick.hidden_count >= HIDDEN_LOOKS_MAX)) {
             return pick.item;
         }
+        if (pick.hidden_count >= HIDDEN_LOOKS_MAX) {
+            break;
+        }
         dict_visit_cell(dict, pick.draw + i, consider, &pick);
+        pause_after(PAUSE_ELEMENT_BYTES);
     }
+    keyspace->steps += takes_due ? 0 : (uint64_t)pick.due_count * DUE_LOOK_STEPS;
     return pick.living_count == 0 ? NULL : pick.item;
 }

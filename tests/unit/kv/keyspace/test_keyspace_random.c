@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "lib/unit.h"
@@ -169,13 +170,32 @@ UNIT_TEST(keyspace_random, what_comes_from_a_snapshot_picks_the_same)
     snapshot_store_deinit(&store);
 }
 
-/* Whether one key in 1,000 lives, or none: a walk over all would take too long, so it may well be a
- * due one that is named, but that one by all. */
+UNIT_TEST(keyspace_random, an_expired_key_is_never_picked)
+{
+    struct keyspace *keyspace = keyspace_create(HASH_SEED);
+    struct prng prng;
+    prng_init(&prng, 1);
+    keyspace_set_settings(keyspace, LEVEL_LIVING_PICKS, 0);
+    for (uint32_t i = 0; i < 100 * KEYS; i++) {
+        set(keyspace, i, i == 7 ? 20 : 10);
+    }
+    keyspace_set_clock(keyspace, 10);
+    for (uint32_t i = 0; i < 10; i++) {
+        const struct item *item = keyspace_random_item(keyspace, 0, &prng);
+        CU_ASSERT(item != NULL && keyspace_row_value(item).integer == 7);
+    }
+    keyspace_set_clock(keyspace, 20);
+    CU_ASSERT_PTR_NULL(keyspace_random_item(keyspace, 0, &prng));
+    keyspace_destroy(keyspace);
+}
+
+/* Entries of earlier levels may pick a due key, but all nodes must pick the same one. */
 UNIT_TEST_LARGE(keyspace_random, among_thousands_of_due_keys_the_same_is_found)
 {
     struct keyspace *keyspaces[2];
     for (uint32_t i = 0; i < 2; i++) {
         keyspaces[i] = keyspace_create(HASH_SEED);
+        keyspace_set_settings(keyspaces[i], LEVEL_LIVING_PICKS - 1, 0);
         for (uint32_t j = 0; j < 20 * KEYS; j++) {
             uint32_t number = i == 0 ? j : 20 * KEYS - 1 - j;
             set(keyspaces[i], number, number % KEYS == 0 ? 20 : 10);
