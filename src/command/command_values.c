@@ -188,7 +188,7 @@ static uint64_t find_padded_bytes(const struct command_context *context)
         return 0;
     }
     offset /= is_bit ? 8 : 1;
-    return offset <= COLD_VALUE_BYTES_MAX ? offset : 0;
+    return offset <= LIMIT_COLD_VALUE_BYTES ? offset : 0;
 }
 
 uint64_t command_estimate_unsaved(const struct command_context *context, bool is_paused)

@@ -213,7 +213,8 @@ struct footprint import_footprint(const struct import_rdb_item *item, bool has_m
         const uint64_t key = key_bytes(item, ITEM_POINTER);
         const uint64_t whole = key + container_memory(item->module);
         return (struct footprint){
-            has_maxdata && container_data_bytes(item->module) <= COLD_VALUE_BYTES_MAX ? key : whole,
+            has_maxdata && container_data_bytes(item->module) <= LIMIT_COLD_VALUE_BYTES ? key
+                                                                                        : whole,
             whole};
     }
     enum rdb_kind kind = rdb_kind_of(item->type);
@@ -227,7 +228,7 @@ struct footprint import_footprint(const struct import_rdb_item *item, bool has_m
     uint64_t inside = outside > 0 ? ITEM_POINTER : sums.elements.tokens - 1;
     uint64_t bytes = key_bytes(item, inside) + outside;
     const bool is_droppable = has_maxdata && kind != RDB_KIND_STREAM && sums.times.count == 0 &&
-                              outside >= COLD_VALUE_BYTES_MIN && outside <= COLD_VALUE_BYTES_MAX;
+                              outside >= COLD_VALUE_BYTES_MIN && outside <= LIMIT_COLD_VALUE_BYTES;
     const uint64_t least = is_droppable ? sums.elements.row / COLD_ROW_DIVISOR : 0;
     if (sums.times.count > 0) {
         bytes += FIELD_TIMES + item->key.size + hash_or_set_bytes(&sums.times);

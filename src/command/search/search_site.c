@@ -7,7 +7,7 @@
 
 enum {
     QUERY_BYTES_MIN = 32 * 1024 * 1024,
-    COLD_QUERY_BYTES_MIN = 2 * COLD_VALUE_BYTES_MAX,
+    COLD_QUERY_BYTES_MIN = 2 * LIMIT_COLD_VALUE_BYTES,
 };
 
 void search_site_deinit(struct search_site *site)

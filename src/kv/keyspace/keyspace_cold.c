@@ -53,7 +53,7 @@ static bool is_loose(const struct keyspace *keyspace, const struct item *item)
 {
     const struct container *container = item_container(item);
     if (container == NULL) {
-        return item_box(item)->size <= COLD_VALUE_BYTES_MAX;
+        return item_box(item)->size <= LIMIT_COLD_VALUE_BYTES;
     }
     return container->type != VALUE_TYPE_STREAM && !item_is_timed(item) &&
            (item_parts(item) == NULL || !item_parts(item)->was_huge) &&
@@ -242,7 +242,7 @@ uint64_t keyspace_item_loadable_bytes(const struct item *item)
 {
     const uint64_t bytes = item->is_boxed ? item_facts(item).bytes : 0;
     return item->type != VALUE_TYPE_STREAM && bytes >= COLD_VALUE_BYTES_MIN &&
-                   bytes <= COLD_VALUE_BYTES_MAX
+                   bytes <= LIMIT_COLD_VALUE_BYTES
                ? bytes
                : 0;
 }

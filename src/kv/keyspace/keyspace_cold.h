@@ -22,9 +22,8 @@
 #include "kv/keyspace/keyspace.h"
 
 enum {
-    /* Only values in this range are dropped. Dropping a smaller one would free too little. */
+    /* Dropping a smaller value would free too little. LIMIT_COLD_VALUE_BYTES is the largest. */
     COLD_VALUE_BYTES_MIN = 128,
-    COLD_VALUE_BYTES_MAX = LIMIT_COLD_VALUE_BYTES,
     /* Such a value counts as at least this part of its row, so that maxdata bounds the files too.
      */
     COLD_ROW_DIVISOR = 2,

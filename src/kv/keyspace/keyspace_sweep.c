@@ -193,7 +193,7 @@ static void sweep_step(struct keyspace *keyspace, bool spares_source)
         cold->bytes_max == 0 ? count : (count + SAMPLE_DIVISOR - 1) / SAMPLE_DIVISOR;
     /* Large values take long to free, and a few of them may be all that exceeds the limit. */
     uint64_t bytes = 0;
-    for (uint32_t i = 0; i < dropped && (bytes < COLD_VALUE_BYTES_MAX || cold->bytes_max == 0);
+    for (uint32_t i = 0; i < dropped && (bytes < LIMIT_COLD_VALUE_BYTES || cold->bytes_max == 0);
          i++) {
         bytes += item_value_memory(sample[i].item);
         drop(keyspace, database, sample[i].item);

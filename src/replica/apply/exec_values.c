@@ -159,7 +159,7 @@ static bool may_unpack_too_much(const struct replica *replica, struct tally *tal
 /* The rule of memory lets the last value exceed the limit. */
 bool exec_values_fit(const struct meter *meter, uint64_t bytes)
 {
-    return bytes <= meter->values_bytes_max + COLD_VALUE_BYTES_MAX;
+    return bytes <= meter->values_bytes_max + LIMIT_COLD_VALUE_BYTES;
 }
 
 struct exec_values exec_values_weigh(const struct replica *replica, struct slice commands)

@@ -375,7 +375,7 @@ static bool lacks_disk(const struct lend_scratch *scratch, const struct routed *
     }
     for (uint32_t i = 0; i < routed->keys.count; i++) {
         const struct lent_key *key = routed->keys.keys[i];
-        if (key->is_stub && key->data_bytes <= COLD_VALUE_BYTES_MAX) {
+        if (key->is_stub && key->data_bytes <= LIMIT_COLD_VALUE_BYTES) {
             return true;
         }
     }
