@@ -385,7 +385,7 @@ bench-modules: $(addprefix $(BUILD)/,quorum bench-json)
 # Measure three nodes with ten times as much data as memory
 bench-cold: $(addprefix $(BUILD)/,quorum bench disk_faults_preload.so)
 	@deps/install.sh build ci bench
-	@cd build && ../tests/bench/cold.py $(abspath $(BUILD))
+	@cd build && ../tests/bench/cold.py $(abspath $(BUILD)) && ../tests/bench/cold_streams.py $(abspath $(BUILD))
 .PHONY: bench-saturation
 # Measure overload, queues with many workers, and waiting clients (4 minutes)
 bench-saturation: $(addprefix $(BUILD)/,quorum bench disk_faults_preload.so disk_rate_preload.so)

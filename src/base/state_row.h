@@ -90,7 +90,7 @@ enum state_layout {
     STATE_LAYOUT_PACKED, /* end to end, in small pages: for single reads; from LEVEL_COLD_VALUES */
 };
 
-/* Names a cold value: one version of a key's row, or all rows in parts_slot. A read of those rows
+/* Names a cold value: one version of a key's row, or rows in parts_slot. A read of those rows
  * yields them encoded and in order, and the keyspace checks their version. */
 struct row_name {
     uint32_t slot;
@@ -99,12 +99,15 @@ struct row_name {
     struct slice key;        /* borrowed */
     uint32_t parts_slot;     /* 0: the value is in the key's row */
     uint64_t parts_index;    /* of the last change of a part */
+    uint64_t first_part;
+    uint64_t last_part; /* 0: all parts are meant */
 };
 
 static inline bool row_name_equals(const struct row_name *a, const struct row_name *b)
 {
     return a->slot == b->slot && a->modified_index == b->modified_index &&
            a->parts_slot == b->parts_slot && a->parts_index == b->parts_index &&
+           a->first_part == b->first_part && a->last_part == b->last_part &&
            slice_equals(a->key, b->key);
 }
 

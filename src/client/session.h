@@ -82,6 +82,13 @@ bool session_debug(struct session *session);
 uint32_t session_unanswered(const struct session *session);
 bool session_is_busy(const struct session *session);
 
+/* After a stalled command: whether it is a write that has just begun to wait for cold values. The
+ * caller then passes the commands that follow it to session_look_ahead, until that returns false.
+ */
+bool session_wants_look_ahead(struct session *session);
+bool session_look_ahead(struct session *session, const struct slice *arguments,
+                        uint32_t arguments_count);
+
 /* Whether its last request waits for an element (BLPOP and the like) that may never come. If the
  * client goes now, nothing is popped for it. */
 bool session_is_blocked(const struct session *session);

@@ -9,6 +9,8 @@
 #include "command/command_keys.h"
 #include "command/command_modules.h"
 #include "command/meter.h"
+#include "command/stream/stream_reach.h"
+#include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_watcher.h"
@@ -84,7 +86,8 @@ struct value_walk {
     const struct command_context *context;
     uint32_t lone_key; /* the argument, until it was visited */
     bool has_keys;
-    bool is_read_only; /* the key that was visited last */
+    uint32_t argument; /* these two are about the key that was visited last */
+    bool is_read_only;
     struct command_keys keys;
 };
 
@@ -117,30 +120,51 @@ static const struct item *find(const struct command_context *context, uint32_t a
 static const struct item *walk_next(struct value_walk *walk)
 {
     const struct item *item = walk->lone_key == 0 ? NULL : find(walk->context, walk->lone_key);
+    walk->argument = walk->lone_key;
     walk->lone_key = 0;
     struct command_key key;
     while (item == NULL && walk->has_keys &&
            (walk->has_keys = command_keys_next(&walk->keys, &key))) {
         if (key.flags.size < 2 || !discards_value((const char *)key.flags.bytes)) {
             item = find(walk->context, key.argument);
+            walk->argument = key.argument;
             walk->is_read_only = key.flags.size >= 2 && key.flags.bytes[1] == 'O';
         }
     }
     return item;
 }
 
-enum wanted command_want_values(const struct command_context *context, enum load_rank rank,
-                                uint64_t *bytes)
+/* NULL: the item has another type. */
+static const struct stream *find_stream(const struct command_context *context,
+                                        const struct item *item)
 {
-    enum wanted worst = WANTED_IS_THERE;
+    return keyspace_item_type(item) == VALUE_TYPE_STREAM
+               ? stream_of_const(keyspace_item_container(context->keyspace, item))
+               : NULL;
+}
+
+static bool is_sort(const struct command *command)
+{
+    return command->id == COMMAND_SORT || command->id == COMMAND_SORT_RO;
+}
+
+void command_want_values(const struct command_context *context, struct value_request *request)
+{
     struct value_walk walk;
     walk_begin(&walk, context);
-    for (const struct item *item; worst != WANTED_LATER && (item = walk_next(&walk)) != NULL;) {
-        const enum wanted wanted = keyspace_want(context->keyspace, context->database, item, rank);
-        *bytes += wanted == WANTED_COMES ? keyspace_item_loadable_bytes(item) : 0;
-        worst = wanted > worst ? wanted : worst;
+    for (const struct item *item;
+         request->worst != WANTED_LATER && (item = walk_next(&walk)) != NULL;) {
+        const enum wanted wanted =
+            keyspace_want(context->keyspace, context->database, item, request->rank);
+        if (wanted != WANTED_IS_THERE) {
+            value_request_note(request, wanted, keyspace_item_loadable_bytes(item));
+        } else if (find_stream(context, item) != NULL) {
+            command_want_stream(context, walk.argument, find_stream(context, item), request);
+        }
     }
-    return worst;
+    if (is_sort(context->command) && request->worst != WANTED_LATER) {
+        command_want_patterns(context, request);
+    }
 }
 
 bool command_may_change_values(const struct command_context *context)
@@ -178,6 +202,66 @@ uint64_t command_weigh_values(const struct command_context *context, struct buf 
     return bytes;
 }
 
+/* What a command needs of its streams. */
+struct stream_use {
+    const struct command_context *context;
+    const struct item *item; /* of the stream that was visited last */
+    bool alters;             /* its nodes count as changed by the entry */
+    uint64_t bytes_max;      /* for count_range */
+    uint64_t bytes;
+    uint64_t last_node; /* a hash; 0: it needs none */
+};
+
+static bool count_node(void *context, const struct stream *stream, const struct stream_range *range)
+{
+    struct stream_use *use = context;
+    struct stream_id base;
+    const uint64_t bytes =
+        stream_node_bytes_at(stream, range->is_backward ? range->last : range->first, &base);
+    const uint64_t node = hash_bytes(hash_mix(base.ms, base.seq) + use->context->database,
+                                     keyspace_item_key(use->item));
+    use->bytes += node == use->last_node ? 0 : bytes;
+    use->last_node = node;
+    if (use->alters) {
+        keyspace_alter_part(use->context->keyspace, node, bytes);
+    }
+    return true;
+}
+
+static bool count_range(void *context, const struct stream *stream,
+                        const struct stream_range *range)
+{
+    struct stream_use *use = context;
+    use->bytes += stream_range_bytes(stream, range, minus_u64(use->bytes_max, use->bytes));
+    return use->bytes <= use->bytes_max;
+}
+
+/* A stream with one node is always in memory. */
+static void visit_streams(struct stream_use *use, stream_range_visitor *visit)
+{
+    const struct command_context *context = use->context;
+    struct value_walk walk;
+    walk_begin(&walk, context);
+    for (const struct item *item; (item = walk_next(&walk)) != NULL;) {
+        const struct stream *stream = find_stream(context, item);
+        if (stream != NULL && stream_nodes_count(stream) > 1 &&
+            !keyspace_is_due(context->keyspace, item)) {
+            use->item = item;
+            command_visit_stream(context, walk.argument, stream, visit, use);
+        }
+    }
+}
+
+uint64_t command_weigh_deletions(const struct command_context *context)
+{
+    struct stream_use use = {.context = context};
+    if (keyspace_weighs_parts(context->keyspace) &&
+        command_stream_reach(context->command) == STREAM_REACH_DELETES) {
+        visit_streams(&use, count_node);
+    }
+    return use.bytes;
+}
+
 /* The length to which a command pads a shorter string, if such a string can be dropped. */
 static uint64_t find_padded_bytes(const struct command_context *context)
 {
@@ -211,7 +295,7 @@ uint64_t command_estimate_unsaved(const struct command_context *context, bool is
         bytes += walk.is_read_only ? keyspace_item_weight(context->keyspace, item)
                                    : keyspace_item_saved_bytes(context->keyspace, item);
     }
-    return bytes + padding;
+    return bytes + padding + command_weigh_deletions(context);
 }
 
 bool command_changes_droppable(const struct command_context *context)
@@ -220,7 +304,7 @@ bool command_changes_droppable(const struct command_context *context)
     (void)command_weigh_values(context, &changed);
     const bool changes = buf_size(&changed) > 0;
     buf_deinit(&changed);
-    return changes;
+    return changes || command_weigh_deletions(context) > 0;
 }
 
 /* ---- The rules ---- */
@@ -230,6 +314,10 @@ const char *command_values_error(enum meter_refusal refusal)
     if (refusal == METER_NO_DISK) {
         return "DISKFULL with maxdata, a changed value needs disk space, and too little is free. "
                "Nothing was changed: free up space, or delete keys";
+    }
+    if (refusal == METER_LONG_RANGE) {
+        return "OOM with maxdata, the stream entries that one command reads do not fit into "
+               "memory. Nothing was changed: read them in parts, with COUNT";
     }
     if (refusal == METER_NO_GROWTH) {
         return "OOM the added data exceeds command-max-growth. Nothing was changed: write in "
@@ -294,7 +382,8 @@ static bool is_free(struct used_keys *used, uint64_t hash)
 }
 
 /* The first uses are only counted, so that a short script allocates nothing. */
-static bool pay_for_key(const struct command_context *context, const struct item *item)
+static bool pay_for_key(const struct command_context *context, const struct item *item,
+                        uint64_t part)
 {
     struct meter *meter = context->meter;
     if (meter->key_uses < meter->declared_keys + FREE_KEYS) {
@@ -304,7 +393,8 @@ static bool pay_for_key(const struct command_context *context, const struct item
     if (meter->used_keys == NULL) {
         meter->used_keys = mem_alloc_zeroed(1, sizeof(*meter->used_keys));
     }
-    const uint64_t hash = hash_bytes(context->database, keyspace_item_key(item)) | 1ULL << 63;
+    const uint64_t hash = hash_bytes(context->database + part, keyspace_item_key(item)) | 1ULL
+                                                                                              << 63;
     if (is_free(meter->used_keys, hash)) {
         return true;
     }
@@ -331,7 +421,32 @@ bool command_take_value(const struct command_context *context, const struct item
 {
     const uint64_t size = is_limited(context) ? keyspace_item_weight(context->keyspace, item) : 0;
     return size == 0 ||
-           (fits(context, context->meter->held_bytes += size) && pay_for_key(context, item));
+           (fits(context, context->meter->held_bytes += size) && pay_for_key(context, item, 0));
+}
+
+/* Applies the rule of time, and counts the nodes that a command changes for the rule of memory. */
+static bool follows_stream_rules(const struct command_context *context)
+{
+    const enum stream_reach reach = command_stream_reach(context->command);
+    if (reach != STREAM_REACH_DELETES && (reach != STREAM_REACH_READS || !context->is_in_script)) {
+        return true;
+    }
+    struct stream_use use = {.context = context, .alters = reach == STREAM_REACH_DELETES};
+    visit_streams(&use, count_node);
+    return !context->is_in_script || use.last_node == 0 ||
+           pay_for_key(context, use.item, use.last_node);
+}
+
+/* This rule also applies in transactions that run without the others. It refuses only the command.
+ */
+static bool ranges_fit(const struct command_context *context)
+{
+    if (command_stream_reach(context->command) != STREAM_REACH_READS) {
+        return true;
+    }
+    struct stream_use use = {.context = context, .bytes_max = command_temporary_bytes_max(context)};
+    visit_streams(&use, count_range);
+    return use.bytes <= use.bytes_max || meter_refuse(context->meter, METER_LONG_RANGE);
 }
 
 /* A lone value always fits, so that every value can be read and changed. */
@@ -339,6 +454,9 @@ static bool follows_rules(const struct command_context *context)
 {
     if (context->meter->keeps_values && command_changes_droppable(context)) {
         return refuse(context, METER_NO_DISK);
+    }
+    if (keyspace_weighs_parts(context->keyspace) && !follows_stream_rules(context)) {
+        return false;
     }
     const bool is_lone = has_one_key(context->command);
     if (is_lone && !context->is_in_script) {
@@ -351,7 +469,7 @@ static bool follows_rules(const struct command_context *context)
     for (const struct item *item; (item = walk_next(&walk)) != NULL;) {
         const uint64_t size = weight_of(context, item);
         if (size > 0 &&
-            (!fits(context, bytes) || (context->is_in_script && !pay_for_key(context, item)))) {
+            (!fits(context, bytes) || (context->is_in_script && !pay_for_key(context, item, 0)))) {
             return false;
         }
         bytes += size;
@@ -366,7 +484,18 @@ bool command_take_values(const struct command_context *context)
     if (!is_script && is_limited(context) && !follows_rules(context)) {
         return false;
     }
-    if (has_one_key(context->command) || !keyspace_has_stubs(context->keyspace)) {
+    if (keyspace_weighs_parts(context->keyspace) && !ranges_fit(context)) {
+        return false;
+    }
+    if (!keyspace_has_stubs(context->keyspace)) {
+        return true;
+    }
+    /* Any other command has had its turn to order these. */
+    if (context->is_in_script && (is_sort(context->command) ||
+                                  command_stream_reach(context->command) != STREAM_REACH_NONE)) {
+        command_want_values(context, &(struct value_request){.rank = LOAD_FOR_LOG});
+    }
+    if (has_one_key(context->command)) {
         return true;
     }
     struct value_walk walk;

@@ -13,7 +13,10 @@
  *
  * From LEVEL_WHOLE_TRANSACTIONS on, no rule applies while all data fits into memory, and a refusal
  * undoes the whole script or transaction (replica/apply/exec_values.h). No rule counts collections
- * of over 1,024 elements while all values with parts fit beside the pinned data.
+ * of over 1,024 elements or streams while all values with parts fit beside the pinned data.
+ *
+ * A stream counts with the nodes from which a command deletes entries, and a script pays for each
+ * range as for a key. The entries that a command reads have to fit into the free memory.
  */
 #ifndef QUORUM_COMMAND_COMMAND_VALUES_H
 #define QUORUM_COMMAND_COMMAND_VALUES_H
@@ -21,10 +24,12 @@
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_cold.h"
 
-/* Orders the cold values that a command is likely to use, and adds their sizes to *bytes. It uses
- * only the keyspace, database, command and arguments of the context. Returns the worst outcome. */
-enum wanted command_want_values(const struct command_context *context, enum load_rank rank,
-                                uint64_t *bytes);
+/* Orders the cold values that a command is likely to use. It uses only the keyspace, database,
+ * command and arguments of the context. */
+void command_want_values(const struct command_context *context, struct value_request *request);
+
+/* As command_want_values, for the keys that the patterns of SORT name. It is in keys/t_sort.c. */
+void command_want_patterns(const struct command_context *context, struct value_request *request);
 
 /* For command_run: applies the rules, and orders all values at once. False as command_spend. */
 MUST_CHECK bool command_take_values(const struct command_context *context);
@@ -42,6 +47,9 @@ bool command_changes_droppable(const struct command_context *context);
  * a pointer to changed for each item with a weight that it may change. It uses the context as
  * command_want_values does. */
 uint64_t command_weigh_values(const struct command_context *context, struct buf *changed);
+
+/* The weight of the stream nodes from which a command deletes entries, if the rules count those. */
+uint64_t command_weigh_deletions(const struct command_context *context);
 
 /* Estimates the unsaved values that a write adds on this node, beyond the size of its arguments.
  * is_paused: another command may be changing a value in memory, so the estimate is less exact. */

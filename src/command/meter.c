@@ -266,10 +266,15 @@ bool command_may_reserve(const struct command_context *context, uint64_t bytes, 
 
 bool command_may_allocate(const struct command_context *context, uint64_t bytes)
 {
-    struct meter *meter = context->meter;
-    return meter == NULL || bytes <= FREE_TEMPORARY_BYTES ||
-           bytes <= meter->host->find_room(meter->host_context) ||
-           meter_refuse(meter, METER_NO_MEMORY);
+    return context->meter == NULL || bytes <= FREE_TEMPORARY_BYTES ||
+           bytes <= command_temporary_bytes_max(context) ||
+           meter_refuse(context->meter, METER_NO_MEMORY);
+}
+
+uint64_t command_temporary_bytes_max(const struct command_context *context)
+{
+    const struct meter *meter = context->meter;
+    return max_u64(FREE_TEMPORARY_BYTES, meter->host->find_room(meter->host_context));
 }
 
 bool command_needs_memory(const struct keyspace *keyspace, const struct command *command,
@@ -371,6 +376,7 @@ static void reply_refusal(const struct command_context *context, enum meter_refu
                            context->meter->values_bytes_max, outcome);
         break;
     case METER_NO_DISK:
+    case METER_LONG_RANGE:
         reply_error(context->reply, command_values_error(refusal));
         break;
     case METER_ABANDONED:

@@ -53,6 +53,7 @@ enum meter_refusal {
     METER_LONG_STRING,
     METER_MANY_VALUES, /* command_values.h */
     METER_NO_DISK,     /* command_values.h */
+    METER_LONG_RANGE,  /* command_values.h */
     METER_ABANDONED,
 };
 
@@ -163,6 +164,8 @@ MUST_CHECK bool command_may_reserve(const struct command_context *context, uint6
 
 /* Whether the handler may allocate this many bytes that it frees before it returns. */
 MUST_CHECK bool command_may_allocate(const struct command_context *context, uint64_t bytes);
+/* The most that it may allocate in that way. The context has a meter. */
+uint64_t command_temporary_bytes_max(const struct command_context *context);
 
 /* Whether the command has COMMAND_FLAG_DENYOOM, and is no deletion with these arguments. */
 bool command_needs_memory(const struct keyspace *keyspace, const struct command *command,

@@ -20,6 +20,9 @@ struct container_parts *container_parts_create(struct container_parts_shared *sh
     parts->database_slot = database_slot;
     /* What the running snapshot needs of it lies in the row of its key. */
     parts->walked_in = shared->window->number;
+    list_init(&parts->cold.link);
+    list_init(&parts->cold.pages);
+    list_init(&parts->cold.runs);
     parts->next = shared->first;
     if (shared->first != NULL) {
         shared->first->previous = parts;
@@ -56,6 +59,9 @@ struct full_container *container_parts_release(struct container_parts *parts)
                      parts->gone_capacity * sizeof(*parts->gone) +
                      (parts->is_held ? container->bytes : 0);
     container->parts = NULL;
+    part_cache_forget(parts);
+    list_remove(&parts->cold.link);
+    buf_deinit(&parts->cold.skipped);
     mem_free(parts->modified);
     mem_free(parts->gone);
     mem_free(parts);

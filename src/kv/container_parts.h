@@ -32,6 +32,7 @@
 #include "base/list.h"
 #include "base/state_row.h"
 #include "kv/container_type.h"
+#include "kv/part_cache.h"
 #include "kv/snapshot_window.h"
 
 struct chunk;
@@ -85,6 +86,7 @@ struct container_parts {
     uint32_t gone_at; /* of the walk: those before are still to come */
     uint32_t gone_count;
     uint32_t gone_capacity;
+    struct cold_parts cold; /* of a type with struct cold_operations */
 };
 
 /* What remains in memory of a container with parts while its key is a stub
@@ -108,6 +110,8 @@ struct container_parts_shared {
     struct container_parts *first;
     struct container_parts *walk; /* the next one to be encoded; NULL: past all */
     struct list dropped;
+    struct list sweepable; /* the containers that may have parts to drop (cold_parts.h) */
+    struct part_cache cache;
     uint32_t next_slot;
     uint64_t bytes; /* of this file's structures, and of held containers */
     /* Slots whose containers are gone and whose rows the store may hold. */

@@ -8,6 +8,7 @@
 #include "base/state_row.h"
 #include "kv/container.h"
 
+struct cold_operations;
 struct encode_budget;
 
 /* How snapshots take a large container part by part (container_parts.h). */
@@ -21,9 +22,10 @@ struct parts_operations {
     /* Adds the part in a row. Rows come by ascending number, and are untrusted: RESULT_CORRUPT. */
     enum result (*restore)(struct container_parts *parts, uint64_t number,
                            const struct state_row *row);
-    uint32_t small_bytes_max; /* a container with more memory gets parts */
-    uint8_t position_bits;    /* for dense_parts.h: a part has 2 to this power positions */
-    bool is_permanent;        /* a container keeps its parts when it shrinks */
+    const struct cold_operations *cold; /* NULL: its parts leave memory only all together */
+    uint32_t small_bytes_max;           /* a container with more memory gets parts */
+    uint8_t position_bits; /* for dense_parts.h: a part has 2 to this power positions */
+    bool is_permanent;     /* a container keeps its parts when it shrinks */
 };
 
 #define LARGE_CONTAINER_BYTES_MIN (256u * 1024)

@@ -22,6 +22,7 @@ import time
 
 import archive
 import cold
+import cold_streams
 import commands
 import forwarding
 import loads
@@ -501,6 +502,7 @@ class Bench:
 
     def phase_cold(self) -> None:
         self.add(cold.run(self.build, self.directory))
+        self.add(cold_streams.run(self.build, self.directory))
 
     def phase_saturation(self) -> None:
         self.add(saturation.run(self.build, self.directory, self.out))

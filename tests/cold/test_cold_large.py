@@ -113,6 +113,8 @@ def test_each_line_of_the_list_of_pinned_data_holds_at_its_boundary(new_cluster)
         ([("HSET", "k", *PAIRS)], 1), ([("HSET", "k", *PAIRS), ("HEXPIRE", "k", 1000, "FIELDS", 1, 0)], 0),
         ([("XADD", "k", "*", *PAIRS)], 0),
     ]
+    # The sizes of a stream's entries, each of which fills a node, and how many nodes leave memory.
+    streams = [([3900] * 2, 0), ([4200] * 2, 1), ([4 * MB - 200, 5000, 5000], 2), ([4 * MB, 5000, 5000], 1)]
     with node.client() as client:
         for number, (commands, cold) in enumerate(cases):
             client.ask("FLUSHALL")
@@ -120,6 +122,10 @@ def test_each_line_of_the_list_of_pinned_data_holds_at_its_boundary(new_cluster)
                 client.ask(*command)
             eventually(f"case {number} has {cold} cold values beside the marker",
                        lambda cold=cold: figure(node, "hot_value_memory") == 0 and figure(node, "cold_keys") == 1 + cold)
+        for sizes, cold in streams:
+            client.pipeline([("FLUSHALL",), *(("XADD", "k", "*", "f", "v" * size) for size in sizes), ("SAVE",)])
+            eventually(f"a stream of {sizes} has {cold} cold nodes", lambda cold=cold:
+                       figure(node, "hot_value_memory") == 0 and figure(node, "cold_stream_nodes") == cold)
 
 
 @pytest.mark.one_topology(1, "the limit is that of one shard")

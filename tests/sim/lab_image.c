@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/state_row.h"
+#include "lib/row_names.h"
 #include "replica/replica_internal.h"
 
 void lab_image_deinit(struct lab_image *image)
@@ -122,13 +123,14 @@ bool lab_image_find(const struct lab_image *image, struct state_row *row)
     return found;
 }
 
-void lab_image_read_slot(const struct lab_image *image, uint32_t slot, uint64_t oldest_index,
+void lab_image_read_slot(const struct lab_image *image, const struct row_name *name,
                          struct buf *out)
 {
+    const uint32_t slot = name->parts_slot;
     bool found = false;
     for (uint32_t at = image_find(image, &(struct state_row){.slot = slot}, &found);
          at < image->rows_count && lab_image_row(image, at).slot == slot; at++) {
-        if (lab_image_row(image, at).modified_index >= oldest_index) {
+        if (row_name_has_part(name, lab_image_row(image, at))) {
             buf_append_slice(out, blob_slice(image->rows[at]));
         }
     }

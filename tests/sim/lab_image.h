@@ -35,8 +35,8 @@ struct state_row lab_image_row(const struct lab_image *image, uint32_t at);
 /* Completes a row by its slot and key, if the image has it. */
 bool lab_image_find(const struct lab_image *image, struct state_row *row);
 
-/* Appends the encoded rows of a slot. Older rows are left out, as a node skips older files. */
-void lab_image_read_slot(const struct lab_image *image, uint32_t slot, uint64_t oldest_index,
+/* Appends the encoded rows of parts. Older rows are left out, as a node skips older files. */
+void lab_image_read_slot(const struct lab_image *image, const struct row_name *name,
                          struct buf *out);
 
 /* Loads an image whose index is not 0. The second leaves values in it, as a node may. */

@@ -50,7 +50,7 @@ void lab_rows_order(void *context, uint64_t number, const struct row_name *name,
 static bool find(const struct lab_node *node, const struct row_name *name, struct buf *value)
 {
     if (name->parts_slot != 0) {
-        lab_image_read_slot(&node->state.saved, name->parts_slot, name->modified_index, value);
+        lab_image_read_slot(&node->state.saved, name, value);
         return buf_size(value) > 0;
     }
     struct state_row row = {.slot = name->slot, .key = name->key};

@@ -18,6 +18,13 @@ extern bool lab_rows_are_drawn;
 /* Slow reads are a fault. This ignores delay_ms, for the times in which there is to be none. */
 extern bool lab_rows_are_quick;
 
+/* Whether a run has streams with tiny nodes, and clients that mostly use streams. That is a quarter
+ * of the runs with cold values. */
+static inline bool lab_rows_favour_streams(uint64_t seed)
+{
+    return lab_rows_are_drawn && seed / 10 % 4 == 1;
+}
+
 /* Zeroed memory reads nothing. */
 struct lab_rows {
     struct lab_row *pending;

@@ -452,6 +452,17 @@ static void draw_of_module(const struct sim_draw *draw, bool is_json, struct sim
     sim_draw_words(draw, (is_json ? json_templates : sketch_templates)[below(draw, count)], out);
 }
 
+/* A run that favours streams draws again, a few times, until it has a command for one. */
+static const char *draw_template(const struct sim_draw *draw, const char *const *all, size_t count)
+{
+    enum { TRIES_MAX = 12 };
+    const char *template = all[below(draw, count)];
+    for (int i = 0; i < TRIES_MAX && draw->favours_streams && template[0] != 'X'; i++) {
+        template = all[below(draw, count)];
+    }
+    return template;
+}
+
 void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
                       struct sim_drawn *out)
 {
@@ -465,9 +476,9 @@ void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
     } else if (knowledge >= SIM_KNOWS_LATER && below(draw, LATER_ONE_IN) == 0) {
         size_t count = sizeof(later_templates) / sizeof(later_templates[0]);
         count -= draw->tag == NULL ? 0 : LATER_WITHOUT_KEYS;
-        sim_draw_words(draw, later_templates[below(draw, count)], out);
+        sim_draw_words(draw, draw_template(draw, later_templates, count), out);
     } else {
         size_t count = sizeof(templates) / sizeof(templates[0]);
-        sim_draw_words(draw, templates[below(draw, count)], out);
+        sim_draw_words(draw, draw_template(draw, templates, count), out);
     }
 }

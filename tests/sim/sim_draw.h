@@ -26,6 +26,7 @@ struct sim_draw {
     uint64_t many_per_mille; /* commands that take any number of elements take thousands */
     const char *tag;         /* with shards: the hash tag of all keys; else NULL */
     bool is_scattered;       /* half of the keys have no tag */
+    bool favours_streams;
 };
 
 /* Each includes those before it. */

@@ -175,6 +175,10 @@ static void draw_typed(struct run *run)
                                   .keys_count = 1 + (uint32_t)below(run, SIM_DRAW_KEYS_MAX),
                                   .many_per_mille = below(run, 4) == 0 ? below(run, 30) : 0};
     run->typed_count = below(run, 3) == 0 ? 0 : (uint32_t)below(run, SIM_TYPED_MAX + 1);
+    if (lab_rows_favour_streams(sim->lab.options.seed)) {
+        run->draw.favours_streams = true;
+        run->typed_count = SIM_TYPED_MAX;
+    }
     for (uint32_t i = 0; i < run->typed_count; i++) {
         sim_typed_init(&run->typed[i], sim, i, &run->draw);
     }

@@ -186,6 +186,15 @@ static uint64_t stream_bytes(const struct sums *sums, const struct import_rdb_it
            counts.pending * PENDING_ENTRY;
 }
 
+/* The memory that the nodes before the last one free when they become stubs. */
+static uint64_t old_entries_bytes(const struct sums *sums)
+{
+    enum { NODE_BYTES = 4096, STUB_BYTES = 72 };
+    const uint64_t bytes = sums->count * STREAM_ENTRY + sums->tokens;
+    const uint64_t node_bytes = max_u64(NODE_BYTES, bytes / max_u64(sums->count, 1));
+    return minus_u64(bytes, node_bytes + bytes / node_bytes * STUB_BYTES);
+}
+
 /* The memory of a value that does not lie in its key's item. */
 static uint64_t outside_bytes(const struct sums *sums, const struct import_rdb_item *item)
 {
@@ -234,6 +243,10 @@ struct footprint import_footprint(const struct import_rdb_item *item, bool has_m
         bytes += FIELD_TIMES + item->key.size + hash_or_set_bytes(&sums.times);
         bytes += sums.times.count > PACK_COUNT_MAX ? sums.times.count * FIELD_TIME_SLACK : 0;
     }
-    return (struct footprint){bytes - (is_droppable ? outside : 0),
+    const bool has_cold_nodes =
+        has_maxdata && kind == RDB_KIND_STREAM && outside >= COLD_PARTS_BYTES_MIN;
+    return (struct footprint){bytes - (is_droppable     ? outside
+                                       : has_cold_nodes ? old_entries_bytes(&sums.elements)
+                                                        : 0),
                               bytes + minus_u64(least, outside)};
 }

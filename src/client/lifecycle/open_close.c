@@ -186,6 +186,7 @@ void session_release(struct session *session)
     ASSERT(list_is_empty(&session->monitor_link));
     ASSERT(!session->is_held_back);
     load_wait_cancel(&session->cold.loads);
+    cold_reads_end_write(&session->cold);
     transaction_reset(session);
     buf_deinit(&session->requests);
     buf_deinit(&session->output);

@@ -447,8 +447,8 @@ static bool awaits_values(struct session *session, const struct slice *arguments
          i++) {
         const struct item *item =
             keyspace_peek(keyspace, session->database, arguments[migration->keys[i].argument]);
-        waits |=
-            keyspace_want(keyspace, session->database, item, LOAD_FOR_CLIENT) != WANTED_IS_THERE;
+        waits |= keyspace_want_whole(keyspace, session->database, item, LOAD_FOR_CLIENT) !=
+                 WANTED_IS_THERE;
     }
     migration->orders += loads_of(replica)->orders - orders;
     return waits;

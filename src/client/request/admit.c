@@ -197,6 +197,9 @@ enum execute_result executor_execute(struct executor *executor, struct session *
                           .error_text = error_text};
     enum execute_result result = take(&offer);
     session->numbering->next += is_counted && result == EXECUTE_TAKEN;
+    if (result == EXECUTE_TAKEN) {
+        cold_reads_end_write(&session->cold);
+    }
     if (session->tracking->next_has_caching && result == EXECUTE_TAKEN) {
         end_caching(session, offer.command);
     }

@@ -3,12 +3,17 @@
 
 #include "base/min_max.h"
 #include "client/executor_internal.h"
+#include "client/request/request.h"
+#include "client/transaction.h"
+#include "command/command_support.h"
 #include "command/command_values.h"
+#include "replica/apply/entry_values.h"
 #include "replica/resources/loads.h"
 #include "replica/service.h"
+#include "wire/shard/shard_call.h"
 
-static enum wanted want(const struct session *session, const struct request *request,
-                        const struct slice *arguments, enum load_rank rank)
+static struct value_request want(const struct session *session, const struct request *request,
+                                 const struct slice *arguments, enum load_rank rank)
 {
     const struct command_context context = {.keyspace =
                                                 replica_keyspace(session->executor->replica),
@@ -16,8 +21,9 @@ static enum wanted want(const struct session *session, const struct request *req
                                             .database = request->database,
                                             .arguments = arguments,
                                             .arguments_count = request->arguments_count};
-    uint64_t bytes = 0;
-    return command_want_values(&context, rank, &bytes);
+    struct value_request values = {.rank = rank};
+    command_want_values(&context, &values);
+    return values;
 }
 
 void cold_reads_admit(struct session *session, struct request *request,
@@ -29,7 +35,7 @@ void cold_reads_admit(struct session *session, struct request *request,
         session->cold.is_pipeline = false;
     }
     request->is_cold = keyspace_has_stubs(keyspace) &&
-                       want(session, request, arguments, LOAD_AHEAD) != WANTED_IS_THERE;
+                       want(session, request, arguments, LOAD_AHEAD).worst != WANTED_IS_THERE;
     session->cold.count += request->is_cold;
     session->cold.is_pipeline |= session->cold.count > LOADS_LONE_MAX;
 }
@@ -41,9 +47,10 @@ static bool has_values(struct session *session, const struct request *request)
     const bool is_lone =
         !session->cold.is_pipeline && loads_is_small(request->command, request->arguments_count);
     const enum load_rank rank = loads_begin_look(replica, wait, is_lone);
-    const enum wanted wanted = want(session, request, session_arguments(session, request, 0), rank);
-    loads_end_look(replica, wait, is_lone);
-    return wanted == WANTED_IS_THERE;
+    const struct value_request values =
+        want(session, request, session_arguments(session, request, 0), rank);
+    loads_end_look(replica, wait, is_lone, &values);
+    return values.worst == WANTED_IS_THERE;
 }
 
 void cold_reads_note_progress(struct session *session)
@@ -89,4 +96,74 @@ enum cold_verdict cold_reads_judge(struct session *session, const struct request
                    reads->since_ms + replica_options(replica)->request_timeout_ms
                ? COLD_WAITS
                : COLD_OVERDUE;
+}
+
+/* ---- Writes ---- */
+
+/* False also if its values are dropped as fast as they come. */
+static bool lacks_values(struct session *session, const struct admitted *write)
+{
+    struct replica *replica = session->executor->replica;
+    struct load_wait *wait = &session->cold.write_loads;
+    wait->passes_queue = true; /* This also marks it for cold_reads_end_write. */
+    if (write->command->id == COMMAND_EXEC) {
+        const struct call call = {.commands = buf_slice(&session->transaction->commands)};
+        return entry_values_await(replica, &call, false, wait);
+    }
+    const struct request request = {.command = write->command,
+                                    .database = session->database,
+                                    .arguments_count = write->arguments_count};
+    const struct value_request values =
+        want(session, &request, write->arguments, loads_begin_look(replica, wait, false));
+    loads_end_look(replica, wait, false, &values);
+    return values.worst != WANTED_IS_THERE && wait->orders <= write->arguments_count;
+}
+
+static void wake_write(struct replica *replica, struct load_wait *wait)
+{
+    (void)replica;
+    struct session *session = LIST_MEMBER(wait, struct session, cold.write_loads);
+    session_unpark(session);
+    session_touch(session);
+}
+
+enum cold_verdict cold_reads_judge_write(struct session *session, const struct admitted *write)
+{
+    struct replica *replica = session->executor->replica;
+    struct load_wait *wait = &session->cold.write_loads;
+    const uint64_t orders = wait->orders;
+    /* A write that has queued for the log must not lose its place. */
+    if (!load_wait_is_parked(wait) &&
+        (!keyspace_has_stubs(replica_keyspace(replica)) || session->write_ticket.is_waiting ||
+         session->write_ticket.is_granted || !lacks_values(session, write) ||
+         !loads_park(replica, wait, wake_write))) {
+        return COLD_READY;
+    }
+    const uint64_t left_ms =
+        minus_u64(replica_options(replica)->request_timeout_ms, replica_row_waited_ms(replica));
+    if (left_ms == 0) {
+        return COLD_OVERDUE;
+    }
+    session->cold.wants_look_ahead = wait->orders > orders;
+    session_park(session, QUEUE_VALUES);
+    session_wake_by(session, executor_now_ms(session->executor) + left_ms);
+    return COLD_WAITS;
+}
+
+bool session_wants_look_ahead(struct session *session)
+{
+    const bool wants = session->cold.wants_look_ahead;
+    session->cold.wants_look_ahead = false;
+    return wants;
+}
+
+bool session_look_ahead(struct session *session, const struct slice *arguments,
+                        uint32_t arguments_count)
+{
+    const struct request request = {.command = command_lookup_words(arguments, arguments_count),
+                                    .database = session->database,
+                                    .arguments_count = arguments_count};
+    return request.command == NULL || request.command->class == COMMAND_CLASS_NODE ||
+           !command_accepts_count(request.command, arguments_count) ||
+           want(session, &request, arguments, LOAD_AHEAD).worst != WANTED_LATER;
 }

@@ -3,6 +3,9 @@
  * It orders them when it is admitted, so that the disk works during its round, and on the reads of
  * a pipeline at once. Other clients and the log go on meanwhile. If its values are dropped again
  * before all have come, it stops waiting, and pauses the node's work for them.
+ *
+ * A write or a transaction waits for its values before it is proposed. Otherwise its entry would
+ * hold up this node's later entries and reads. The other nodes load the values as it is replicated.
  */
 #ifndef QUORUM_CLIENT_REQUEST_COLD_READS_H
 #define QUORUM_CLIENT_REQUEST_COLD_READS_H
@@ -12,6 +15,7 @@
 
 #include "replica/resources/loads.h"
 
+struct admitted;
 struct request;
 struct session;
 struct slice;
@@ -24,6 +28,8 @@ struct cold_reads {
     uint64_t free_ms; /* until then, the queue waited for the client or for earlier cold reads */
     uint32_t count;   /* of the queued reads that were cold when they were admitted */
     bool is_pipeline; /* count has exceeded LOADS_LONE_MAX since the queue was last empty */
+    struct load_wait write_loads; /* of the write that is being admitted */
+    bool wants_look_ahead;        /* session_wants_look_ahead */
 };
 
 #define COLD_READS_ERROR                                                                           \
@@ -43,6 +49,19 @@ enum cold_verdict {
 
 /* For the read at the head of the queue. */
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request);
+
+/* For a write that is about to be admitted. With COLD_WAITS, the session is stalled until the
+ * values have come. It never returns COLD_PAUSES. */
+enum cold_verdict cold_reads_judge_write(struct session *session, const struct admitted *write);
+
+/* The command that was offered has been taken or refused. */
+static inline void cold_reads_end_write(struct cold_reads *reads)
+{
+    if (reads->write_loads.passes_queue) {
+        load_wait_cancel(&reads->write_loads);
+        reads->write_loads = (struct load_wait){0};
+    }
+}
 
 /* Advances since_ms of a waiting read to the time of the disk's last progress. */
 void cold_reads_note_progress(struct session *session);

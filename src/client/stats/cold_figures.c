@@ -16,7 +16,7 @@ struct figure {
     bool is_counter;
 };
 
-enum { FIGURES = 12 };
+enum { FIGURES = 13 };
 
 struct figures {
     struct figure rows[FIGURES];
@@ -40,9 +40,11 @@ static struct figures gather(const struct replica *replica)
          "Limit for the pinned memory; 0 without maxdata.", cold_limit_pinned_bytes_max(replica),
          false},
         {"hot_value_memory:", "quorum_memory_hot_values_bytes",
-         "Memory of the values that can be dropped.", cold.loose_bytes, false},
+         "Memory of the values that can be dropped.", cold.loose_bytes + cold.cached_bytes, false},
         {"cold_keys:", "quorum_cold_keys", "Keys whose values are only on disk.", cold.cold_keys,
          false},
+        {"cold_stream_nodes:", "quorum_cold_stream_nodes",
+         "Nodes of streams whose entries are only on disk.", cold.cold_parts, false},
         {"cold_bytes:", "quorum_cold_bytes", "Size of the values that are only on disk.",
          cold.cold_bytes, false},
         {"key_lookups:", "quorum_key_lookups_total",

@@ -15,6 +15,7 @@
 #include "command/listed.h"
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_cold.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -31,6 +32,7 @@ struct sort_options {
     uint32_t store; /* the argument that names the destination; 0: none */
     struct slice *gets;
     uint32_t gets_count;
+    struct value_request *request; /* not NULL: cold values are only ordered, and count as absent */
 };
 
 struct sort_entry {
@@ -52,6 +54,9 @@ struct sort_run {
 
 /* The prices of a look-up by a pattern, of loading an element, and of a comparison. */
 enum { PATTERN_STEPS = 30, ELEMENT_STEPS = 10, COMPARISON_STEPS = 3 };
+
+/* command_want_patterns runs in the event loop. A larger command loads the rest while it runs. */
+enum { WANTED_ELEMENTS_MAX = 10 * 1000, WANTED_BYTES_MAX = 16 * 1024 * 1024 };
 
 /* ---- Options ---- */
 
@@ -130,10 +135,27 @@ struct sort_value {
     struct element_scratch scratch;
 };
 
+/* NULL: there is no such key, or its value is cold. */
+static const struct item *want_key(const struct command_context *context, struct slice key,
+                                   struct value_request *request)
+{
+    const struct item *item = keyspace_peek_stored(context->keyspace, context->database, key);
+    if (item == NULL || !keyspace_item_is_cold(item)) {
+        return item;
+    }
+    if (request->worst != WANTED_LATER && request->bytes < WANTED_BYTES_MAX) {
+        value_request_note(request,
+                           keyspace_want(context->keyspace, context->database, item, request->rank),
+                           keyspace_item_loadable_bytes(item));
+        request->indirect++;
+    }
+    return NULL;
+}
+
 /* Looks up what the pattern means for an element: "#" the element, "k_*" a string, "k_*->field" a
  * hash's field. As a read that changes nothing, so that what was borrowed stays. */
-static bool find_by_pattern(struct command_context *context, struct slice pattern,
-                            struct slice element, struct sort_value *out)
+static bool find_by_pattern(struct command_context *context, const struct sort_options *options,
+                            struct slice pattern, struct slice element, struct sort_value *out)
 {
     struct slice visible = up_to_nul(pattern);
     if (slice_equals(visible, SLICE_LITERAL("#"))) {
@@ -162,8 +184,9 @@ static bool find_by_pattern(struct command_context *context, struct slice patter
     buf_append(&key, rest, rest_size);
     context->has_escaped |= !keyspace_serves(context->keyspace, buf_slice(&key)) &&
                             keyspace_level(context->keyspace) >= LEVEL_UNDO;
-    const struct item *item = context->has_escaped
-                                  ? NULL
+    const struct item *item = context->has_escaped ? NULL
+                              : options->request != NULL
+                                  ? want_key(context, buf_slice(&key), options->request)
                                   : keyspace_lookup_read(context->keyspace, context->database,
                                                          buf_slice(&key), context->estimate_ms);
     buf_deinit(&key);
@@ -261,7 +284,8 @@ static bool weigh(struct command_context *context, const struct sort_options *op
                   struct sort_entry *entry)
 {
     struct sort_value value = {.text = entry->element};
-    if (options->has_by && !find_by_pattern(context, options->by, entry->element, &value)) {
+    if (options->has_by &&
+        !find_by_pattern(context, options, options->by, entry->element, &value)) {
         return true; /* 0, or before all texts */
     }
     if (!options->is_alphabetical) {
@@ -348,7 +372,7 @@ static void give_out(struct command_context *context, const struct sort_options 
     }
     for (uint32_t i = 0; i < options->gets_count && command_spend(context, 1); i++) {
         struct sort_value value;
-        bool found = find_by_pattern(context, options->gets[i], element, &value);
+        bool found = find_by_pattern(context, options, options->gets[i], element, &value);
         take(context, found ? &value.text : NULL, into);
     }
 }
@@ -395,9 +419,22 @@ static void store_list(struct command_context *context, uint32_t destination,
     reply_integer(context->reply, count);
 }
 
+static void skip_result(struct command_context *context, const struct slice *text, void *into)
+{
+    (void)context;
+    (void)text;
+    (void)into;
+}
+
 static void finish(struct command_context *context, const struct sort_options *options,
                    const struct sort_entry *entries, uint64_t number)
 {
+    if (options->request != NULL) {
+        for (uint64_t i = 0; i < number && i * options->gets_count < WANTED_ELEMENTS_MAX; i++) {
+            give_out(context, options, entries[i].element, skip_result, NULL);
+        }
+        return;
+    }
     if (options->store == 0) {
         uint32_t each = options->gets_count == 0 ? 1 : options->gets_count;
         reply_array(context->reply, number * each);
@@ -422,9 +459,9 @@ static void finish(struct command_context *context, const struct sort_options *o
 
 /* ---- The commands ---- */
 
-static void sort(struct command_context *context, struct sort_options *options)
+static void sort(struct command_context *context, struct sort_options *options,
+                 const struct item *item)
 {
-    const struct item *item = command_find(context, 1);
     const struct container *container = NULL;
     if (item != NULL) {
         enum value_type type = keyspace_item_type(item);
@@ -446,6 +483,9 @@ static void sort(struct command_context *context, struct sort_options *options)
     uint64_t size = container == NULL ? 0 : container_count(container);
     uint64_t number = clip(options, size, &first);
     uint64_t loaded = options->is_unsorted ? number : size;
+    if (options->request != NULL && loaded > WANTED_ELEMENTS_MAX) {
+        return;
+    }
     if (!command_may_allocate(context, loaded * sizeof(*run.entries) * 3 / 2) ||
         !command_spend(context, loaded * ELEMENT_STEPS + first / 32)) {
         return;
@@ -456,13 +496,17 @@ static void sort(struct command_context *context, struct sort_options *options)
     } else if (size > 0 && !options->is_unsorted) {
         load(&run, container, 0, size);
     }
+    const uint64_t indirect = options->request == NULL ? 0 : options->request->indirect;
     bool is_good = true;
     for (uint64_t i = 0; i < run.count && !options->is_unsorted && is_good; i++) {
         is_good = weigh(context, options, &run.entries[i]);
     }
+    /* Which elements LIMIT leaves is unknown while weights are missing. */
+    const bool awaits_weights =
+        options->request != NULL && options->request->indirect > indirect && number < loaded;
     if (!is_good) {
         reply_error(context->reply, "ERR One or more scores can't be converted into double");
-    } else {
+    } else if (!awaits_weights) {
         if (run.count > 0 && !options->is_unsorted) {
             struct sort_entry *spare = mem_alloc((run.count / 2 + 1) * sizeof(*spare));
             sort_entries(context, options, run.entries, run.count, spare);
@@ -508,7 +552,7 @@ void handle_sort(struct command_context *context)
     const size_t reply_start = buf_size(context->reply->out);
     if (read_options(context, &options) &&
         (context->may_escape || check_shard(context, &options))) {
-        sort(context, &options);
+        sort(context, &options, command_find(context, 1));
     }
     if (context->has_escaped) {
         buf_truncate(context->reply->out, reply_start);
@@ -516,4 +560,26 @@ void handle_sort(struct command_context *context)
                                     "pattern of SORT names. Nothing was changed: try again");
     }
     mem_free(options.gets);
+}
+
+void command_want_patterns(const struct command_context *context, struct value_request *request)
+{
+    const struct item *item =
+        keyspace_peek_stored(context->keyspace, context->database, context->arguments[1]);
+    if (item == NULL || keyspace_item_is_cold(item) || keyspace_is_suspended(context->keyspace)) {
+        return;
+    }
+    struct buf errors = {0};
+    struct reply nowhere = {.out = &errors, .protocol = REPLY_RESP2};
+    struct command_context trial = *context;
+    struct sort_options options = {.count = -1, .request = request};
+    trial.reply = &nowhere;
+    trial.meter = NULL;
+    options.gets = mem_alloc(context->arguments_count * sizeof(*options.gets));
+    if (read_options(&trial, &options) &&
+        (options.gets_count > 0 || (options.has_by && !options.is_unsorted))) {
+        sort(&trial, &options, item);
+    }
+    mem_free(options.gets);
+    buf_deinit(&errors);
 }

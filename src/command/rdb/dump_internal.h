@@ -42,6 +42,11 @@ void dump_put_zset(struct buf *out, const struct container *container);
 void dump_get_stream(struct dump_reader *reader, const struct keyspace *keyspace, uint8_t type,
                      struct container *container);
 void dump_put_stream(struct buf *out, const struct container *container);
+/* A stream in pieces is the number of its nodes with entries, each of those, and then its end. The
+ * first function writes the node that is the last one now. */
+struct stream;
+void dump_put_stream_node(struct buf *out, const struct stream *stream);
+void dump_put_stream_end(struct buf *out, const struct stream *stream);
 
 /* What follows RDB_MODULE. Reading creates the container, and sets reader->bad on a failure. */
 void dump_get_module(struct dump_reader *reader, const struct keyspace *keyspace,

@@ -10,6 +10,7 @@
  * Behind the nodes come the numbers of the stream and its groups.
  */
 #include "base/dump_stream.h"
+#include "base/min_max.h"
 #include "base/pause.h"
 #include "command/rdb/dump_internal.h"
 #include "kv/stream/stream_group.h"
@@ -165,14 +166,12 @@ static void put_node(struct buf *out, struct node *node)
 }
 
 /* Returns the number of nodes written. A node whose entries are all trimmed is left out. */
-static uint64_t put_entries(struct buf *out, const struct stream *stream, bool pads)
+static uint64_t put_entries(struct buf *out, struct stream_walk *walk, bool pads)
 {
     uint64_t nodes_count = 0;
     struct node node = {.entries.pads = pads};
-    struct stream_walk walk;
     struct stream_entry entry;
-    stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, false);
-    while (stream_walk_next(&walk, &entry)) {
+    while (stream_walk_next(walk, &entry)) {
         if (entry.begins_node) {
             if (node.entries_count > 0) {
                 put_node(out, &node);
@@ -231,18 +230,16 @@ static void put_group(struct buf *out, const struct stream_group *group)
     }
 }
 
-static void put_stream(struct buf *out, const struct container *container, bool is_former)
+void dump_put_stream_node(struct buf *out, const struct stream *stream)
 {
-    const struct stream *stream = stream_of_const(container);
+    struct stream_walk walk;
+    stream_walk_begin_last(&walk, stream);
+    (void)put_entries(out, &walk, true);
+}
+
+void dump_put_stream_end(struct buf *out, const struct stream *stream)
+{
     const struct stream_head *head = stream_head(stream);
-    /* About what it needs: a buffer of many megabytes that grows in steps costs as much again. */
-    (void)buf_reserve(out, container_memory(container));
-    size_t begin = buf_size(out);
-    uint64_t nodes_count = put_entries(out, stream, !is_former);
-    struct buf count = {0};
-    rdb_put_length(&count, is_former ? stream_nodes_count(stream) : nodes_count);
-    pause_insert(out, begin, buf_slice(&count));
-    buf_deinit(&count);
     rdb_put_length(out, head->length);
     put_id(out, head->last_id);
     put_id(out, stream_first_id(stream));
@@ -252,6 +249,22 @@ static void put_stream(struct buf *out, const struct container *container, bool 
     for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
         put_group(out, stream_group_at(stream, i));
     }
+}
+
+static void put_stream(struct buf *out, const struct container *container, bool is_former)
+{
+    const struct stream *stream = stream_of_const(container);
+    /* About what it needs: a buffer of many megabytes that grows in steps costs as much again. */
+    (void)buf_reserve(out, max_u64(container_memory(container), container_text_bytes(container)));
+    size_t begin = buf_size(out);
+    struct stream_walk walk;
+    stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, false);
+    uint64_t nodes_count = put_entries(out, &walk, !is_former);
+    struct buf count = {0};
+    rdb_put_length(&count, is_former ? stream_nodes_count(stream) : nodes_count);
+    pause_insert(out, begin, buf_slice(&count));
+    buf_deinit(&count);
+    dump_put_stream_end(out, stream);
 }
 
 void dump_put_stream(struct buf *out, const struct container *container)

@@ -3,7 +3,8 @@
  * Rows come in the order of slots and keys. Some thousands at a time become a small keyspace, which
  * is written and freed. A large value has a head row, which is kept until its parts come. They have
  * a slot of their own after those of all databases. They are written a few at a time, so the size
- * of a list, hash, set or sorted set does not matter. A value of another type is held whole.
+ * of a list, hash, set or sorted set does not matter. A stream keeps its groups and a stub for each
+ * node. A value of another type is held whole.
  */
 #include "command/rdb/rdb_convert.h"
 
@@ -12,9 +13,12 @@
 #include "base/mem.h"
 #include "base/sort.h"
 #include "command/admin/cluster_options.h"
+#include "command/rdb/dump_internal.h"
 #include "command/search/catalog.h"
 #include "command/value_types.h"
 #include "kv/dense_parts.h"
+#include "kv/stream/stream.h"
+#include "kv/types/container_types.h"
 #include "kv/types/type_table.h"
 
 enum {
@@ -29,9 +33,9 @@ struct head {
     uint32_t slot; /* of those rows */
     uint8_t encoding;
     bool is_wanted;
-    uint64_t count; /* of its elements */
-    struct rdb_count living;
-    size_t offset; /* of the row in heads_rows */
+    uint64_t count;          /* of its elements */
+    struct rdb_count living; /* of a stream: its nodes with entries */
+    size_t offset;           /* of the row in heads_rows */
 };
 
 /* The large value whose parts are coming. */
@@ -42,6 +46,7 @@ struct large {
     uint64_t written;    /* likewise */
     struct buf elements; /* of the next piece */
     uint64_t elements_count;
+    struct container *stream; /* NULL: the value is none, or is not written */
 };
 
 struct writer {
@@ -54,7 +59,7 @@ struct writer {
     uint32_t heads_count, heads_capacity;
     uint32_t heads_at; /* the next one whose parts come */
     struct buf heads_rows;
-    bool has_uncounted; /* some heads are of hashes, whose living fields have to be counted */
+    bool has_uncounted; /* some heads are of hashes or streams, whose parts have to be counted */
 };
 
 static enum result flush(struct rdb_output *output)
@@ -132,8 +137,9 @@ static enum result write_rows(struct writer *writer)
     return result;
 }
 
-/* Gathers a row of the value of key, unless there is no memory to write it. */
-static enum result add_row(struct writer *writer, const struct state_row *row, struct slice key)
+/* Checks that there is memory to write the gathered rows and another one of the value of key. */
+static enum result check_room(const struct writer *writer, const struct state_row *row,
+                              struct slice key)
 {
     uint64_t bytes = buf_size(&writer->rows) + row->key.size + row->value.size;
     if (bytes > 2 * CHUNK_BYTES && bytes > writer->source->free_bytes / VALUE_COPIES) {
@@ -146,8 +152,65 @@ static enum result add_row(struct writer *writer, const struct state_row *row, s
             (unsigned long long)(writer->source->free_bytes / VALUE_COPIES >> 20), VALUE_COPIES);
         return RESULT_FULL;
     }
-    state_row_encode(row, &writer->rows);
     return RESULT_OK;
+}
+
+static enum result add_row(struct writer *writer, const struct state_row *row, struct slice key)
+{
+    const enum result result = check_room(writer, row, key);
+    if (result == RESULT_OK) {
+        state_row_encode(row, &writer->rows);
+    }
+    return result;
+}
+
+/* ---- Large streams ---- */
+
+/* Writes the key and the number of nodes, unless the key has expired. */
+static enum result begin_stream(struct writer *writer)
+{
+    struct large *large = &writer->large;
+    struct rdb_file *file = &writer->output->file;
+    struct state_row name = large->row;
+    struct keyspace *keyspace = NULL;
+    name.type = STATE_ROW_STRING;
+    state_row_encode(&name, &writer->rows);
+    const enum result result = restore_rows(writer, &keyspace);
+    if (result == RESULT_OK && writer->source->has_keys &&
+        rdb_file_put_name(file, keyspace, value_operations_of(VALUE_TYPE_STREAM)->rdb_type)) {
+        rdb_put_length(&file->out, large->head->living.elements);
+        large->stream = container_create(VALUE_TYPE_STREAM, 0);
+    }
+    keyspace_destroy(keyspace);
+    return result;
+}
+
+static enum result add_stream_part(struct writer *writer, const struct state_row *row)
+{
+    struct large *large = &writer->large;
+    struct buf *out = &writer->output->file.out;
+    if (large->stream == NULL) {
+        return RESULT_OK;
+    }
+    enum result result = check_room(writer, row, large->row.key);
+    result = result == RESULT_OK ? stream_add_row(stream_of(large->stream), row) : result;
+    if (result == RESULT_OK && stream_row_has_entries(row)) {
+        dump_put_stream_node(out, stream_of(large->stream));
+        stream_drop_last_entries(stream_of(large->stream));
+    }
+    return result == RESULT_OK && buf_size(out) >= CHUNK_BYTES ? flush(writer->output) : result;
+}
+
+static enum result end_stream(struct writer *writer)
+{
+    struct large *large = &writer->large;
+    if (container_count(large->stream) != large->head->count) {
+        return RESULT_CORRUPT;
+    }
+    dump_put_stream_end(&writer->output->file.out, stream_of(large->stream));
+    container_free(large->stream);
+    large->stream = NULL;
+    return flush(writer->output);
 }
 
 /* ---- Large values ---- */
@@ -162,11 +225,12 @@ static enum result keep_head(struct writer *writer, const struct state_row *row)
     head->count = bytes_get_varint(&value);
     head->slot = (uint32_t)bytes_get_varint(&value);
     head->is_wanted = is_wanted(writer, row);
-    head->living =
-        (struct rdb_count){.elements = row->type == STATE_ROW_LARGE_HASH ? 0 : head->count};
+    const bool is_counted =
+        row->type == STATE_ROW_LARGE_HASH || row->type == STATE_ROW_LARGE_STREAM;
+    head->living = (struct rdb_count){.elements = is_counted ? 0 : head->count};
     head->offset = buf_size(&writer->heads_rows);
     state_row_encode(row, &writer->heads_rows);
-    writer->has_uncounted |= head->is_wanted && row->type == STATE_ROW_LARGE_HASH;
+    writer->has_uncounted |= head->is_wanted && is_counted;
     return value.bad ? RESULT_CORRUPT : RESULT_OK;
 }
 
@@ -236,7 +300,7 @@ static enum result end_value(struct writer *writer)
         return RESULT_OK;
     }
     if (!is_in_pieces(large)) {
-        return write_rows(writer);
+        return large->stream != NULL ? end_stream(writer) : write_rows(writer);
     }
     return large->awaited > 0          ? RESULT_CORRUPT
            : large->elements_count > 0 ? write_piece(writer)
@@ -271,7 +335,7 @@ static enum result add_part(struct writer *writer, const struct state_row *row)
     return buf_size(&large->elements) >= CHUNK_BYTES ? write_piece(writer) : RESULT_OK;
 }
 
-/* Goes through the large hashes alone, to learn how many of their fields have not expired. */
+/* Counts the fields of large hashes that have not expired, and the nodes of large streams. */
 static enum result on_counted_row(const struct state_row *row, void *context)
 {
     struct writer *counter = context;
@@ -282,6 +346,9 @@ static enum result on_counted_row(const struct state_row *row, void *context)
     enum result result = RESULT_OK;
     if (large->head == NULL || row->slot != large->head->slot) {
         result = begin_value(counter, row->slot);
+    }
+    if (result == RESULT_OK && large->row.type == STATE_ROW_LARGE_STREAM) {
+        large->head->living.elements += stream_row_has_entries(row);
     }
     if (result != RESULT_OK || !large->head->is_wanted || large->row.type != STATE_ROW_LARGE_HASH) {
         return result;
@@ -297,9 +364,10 @@ static void free_buffers(struct writer *writer)
 {
     buf_deinit(&writer->rows);
     buf_deinit(&writer->large.elements);
+    container_free(writer->large.stream);
 }
 
-/* All heads are known. A hash begins with the number of its fields, so those are counted first. */
+/* All heads are known. A hash or stream begins with a count, so another pass finds that first. */
 static enum result prepare_heads(struct writer *writer)
 {
     if (writer->heads_count > 0) {
@@ -330,11 +398,16 @@ static enum result on_part(struct writer *writer, const struct state_row *row)
             result = begin_value(writer, row->slot);
         }
         if (result == RESULT_OK && large->head->is_wanted && !is_in_pieces(large)) {
-            result = add_row(writer, &large->row, large->row.key);
+            result = large->row.type == STATE_ROW_LARGE_STREAM
+                         ? begin_stream(writer)
+                         : add_row(writer, &large->row, large->row.key);
         }
     }
     if (result != RESULT_OK || !large->head->is_wanted) {
         return result;
+    }
+    if (large->row.type == STATE_ROW_LARGE_STREAM) {
+        return add_stream_part(writer, row);
     }
     return is_in_pieces(large) ? add_part(writer, row) : add_row(writer, row, large->row.key);
 }

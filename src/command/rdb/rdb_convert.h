@@ -1,7 +1,8 @@
 /* rdb_convert.h -- streams the rows of snapshots into a Redis database file (rdb_file.h).
  *
- * It needs memory for a few rows, for the largest string, stream, JSON document or sketch, and for
- * the key of each value that is stored in parts. The caller does all I/O.
+ * It needs memory for a few rows, for the largest string, JSON document or sketch, for the groups
+ * and a fiftieth of the entries of the largest stream, and for the key of each value that is stored
+ * in parts. The caller does all I/O.
  */
 #ifndef QUORUM_COMMAND_RDB_RDB_CONVERT_H
 #define QUORUM_COMMAND_RDB_RDB_CONVERT_H
@@ -17,7 +18,8 @@ typedef enum result rdb_on_row(const struct state_row *row, void *context);
 
 /* One snapshot, and what to take from it. */
 struct rdb_source {
-    /* Passes all rows in order. It is called again from within on_row if there are large hashes. */
+    /* Passes all rows in order. It is called again from within on_row for large hashes and streams.
+     */
     enum result (*read)(void *context, rdb_on_row *on_row, void *row_context);
     /* Passes the library's rows whose keys begin with a letter. NULL: the search indexes are not
      * taken. Only the first source of a file may have this. */

@@ -85,6 +85,7 @@ struct writing {
     bool is_first;
     const struct rdb_count *total;
     uint64_t written;
+    enum rdb_type type; /* of a name without a value */
 };
 
 /* Everything of a key before its value. */
@@ -179,6 +180,22 @@ uint64_t rdb_file_put_piece(struct rdb_file *file, struct keyspace *keyspace, bo
         keyspace_for_each(keyspace, writing.database, put_piece, &writing);
     }
     return writing.written;
+}
+
+static void put_bare_name(const struct item *item, void *context)
+{
+    struct writing *writing = context;
+    put_name(writing, item, writing->type);
+    writing->written++;
+}
+
+bool rdb_file_put_name(struct rdb_file *file, struct keyspace *keyspace, enum rdb_type type)
+{
+    struct writing writing = {.file = file, .keyspace = keyspace, .type = type};
+    for (; writing.database < LIMIT_DATABASES; writing.database++) {
+        keyspace_for_each(keyspace, writing.database, put_bare_name, &writing);
+    }
+    return writing.written > 0;
 }
 
 static void put_library(const struct item *item, void *context)

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/rdb.h"
 #include "kv/keyspace/keyspace.h"
 
 enum rdb_file_version {
@@ -49,6 +50,9 @@ MUST_CHECK bool rdb_file_put_indexes(struct rdb_file *file, struct keyspace *key
  * pieces together. */
 uint64_t rdb_file_put_piece(struct rdb_file *file, struct keyspace *keyspace, bool is_first,
                             const struct rdb_count *total);
+
+/* Appends what precedes the value of the keyspace's only key. False: the key has expired. */
+bool rdb_file_put_name(struct rdb_file *file, struct keyspace *keyspace, enum rdb_type type);
 
 /* Everything in out is taken now, and then out is to be emptied. */
 void rdb_file_note_taken(struct rdb_file *file);

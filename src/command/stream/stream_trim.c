@@ -3,6 +3,7 @@
 
 #include "command/later_commands.h"
 #include "command/meter.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_limits.h"
 
 enum { REMOVED_NODES_MAX = 100, REMOVED_MAX_UNBOUNDED = 10000, REMOVED_MAX = 1000000 };
@@ -153,7 +154,10 @@ uint64_t command_trim_stream(const struct command_context *context, struct strea
     if (!options->has_trim) {
         return 0;
     }
+    const struct container *container = (const void *)stream;
+    const uint64_t bytes = container_text_bytes(container);
     uint64_t removed = stream_trim(stream, &options->trim);
+    keyspace_release_parts(context->keyspace, bytes - container_text_bytes(container));
     /* Nodes that are pending are passed over; the groups are asked about those that are not. */
     bool asks_groups = options->trim.references != STREAM_REFERENCES_STAY;
     command_charge(context,

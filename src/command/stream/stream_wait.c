@@ -33,7 +33,7 @@ int64_t stream_wait_oldest_ms(struct keyspace *keyspace, uint32_t database, stru
     const struct stream_group *found = stream == NULL ? NULL : stream_group_find(stream, group);
     struct stream_pending *oldest = NULL;
     int64_t oldest_ms = INT64_MAX;
-    if (found != NULL && stream_pending_list_idle(found, INT64_MAX, 1, &oldest) > 0) {
+    if (found != NULL && stream_pending_guess_idle(found, INT64_MAX, 1, &oldest) > 0) {
         oldest_ms = oldest->delivered_ms;
     }
     mem_free(oldest);
@@ -55,11 +55,11 @@ uint64_t stream_wait_count_new(struct keyspace *keyspace, uint32_t database, str
     if (!stream_id_step_up(&first)) {
         return 0;
     }
-    stream_walk_begin(&walk, stream, first, STREAM_ID_MAX, false);
+    stream_walk_begin_polling(&walk, stream, first, LOAD_AHEAD);
     while (count < count_max && stream_walk_next(&walk, &entry)) {
         count++;
     }
-    return count;
+    return count + walk.is_starved; /* A cold node has at least one more. */
 }
 
 /* Whether a stream has entries after the ID in an argument of XREAD. */
@@ -73,10 +73,7 @@ static bool has_entries_after(struct command_context *context, uint32_t argument
         !(command_read_stream_id(context, argument, &first) && stream_id_step_up(&first))) {
         return false;
     }
-    struct stream_walk walk;
-    struct stream_entry entry;
-    stream_walk_begin(&walk, stream, first, STREAM_ID_MAX, true);
-    return stream_walk_next(&walk, &entry);
+    return stream_head(stream)->length > 0 && stream_id_compare(stream_top_id(stream), first) >= 0;
 }
 
 bool stream_wait_has_new(struct keyspace *keyspace, uint32_t database,

@@ -249,13 +249,10 @@ static const char *find_objection(const struct command_context *context,
         stream_id_compare(options->last_id, stream_head(stream)->max_deleted_id) < 0) {
         return "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id";
     }
-    struct stream_entry top;
-    struct stream_walk walk;
-    stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, true);
-    if (!stream_walk_next(&walk, &top)) {
+    if (stream_head(stream)->length == 0) {
         return NULL;
     }
-    if (stream_id_compare(options->last_id, top.id) < 0) {
+    if (stream_id_compare(options->last_id, stream_top_id(stream)) < 0) {
         return "ERR The ID specified in XSETID is smaller than the target stream top item";
     }
     if (options->entries_added >= 0 &&

@@ -387,10 +387,15 @@ void handle_xautoclaim(struct command_context *context)
     struct keyspace_change change;
     begin_claim(context, &claim, &change);
     /* The place to go on comes first in the reply and is known last. */
-    struct buf *out = context->reply->out;
-    context->reply->out = &entries;
+    struct reply *reply = context->reply;
+    struct buf *out = reply->out;
+    struct reply claimed = *reply; /* Others use the client's reply while this waits for a load. */
+    claimed.out = &entries;
+    context->reply = &claimed;
     uint64_t gone = claim_from(context, &claim, &at, &deleted);
-    context->reply->out = out;
+    claimed.out = out;
+    *reply = claimed;
+    context->reply = reply;
     (void)keyspace_change_end(&change);
     reply_array(context->reply, 3);
     command_reply_stream_id(context->reply, at);

@@ -52,20 +52,10 @@ static bool refuse(struct command_context *context, const char *error)
 
 static bool has_entries_behind(const struct stream *stream, struct stream_id place)
 {
-    struct stream_entry last;
-    struct stream_walk walk;
-    stream_walk_begin(&walk, stream, place, STREAM_ID_MAX, true);
-    return stream_walk_next(&walk, &last) && stream_id_compare(last.id, place) > 0;
+    return stream_id_compare(stream_top_id(stream), place) > 0;
 }
 
 /* ---- XREAD ---- */
-
-static bool find_last(const struct stream *stream, struct stream_entry *out)
-{
-    struct stream_walk walk;
-    stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, true);
-    return stream_walk_next(&walk, out);
-}
 
 /* Reads the ID behind which entries are wanted: "$" is the last one that there was, and "+" is
  * before the last one that there is. */
@@ -78,10 +68,9 @@ static bool read_place(struct command_context *context, uint32_t argument,
         return true;
     }
     if (slice_equals(text, SLICE_LITERAL("+"))) {
-        struct stream_entry last;
         *out = stream == NULL ? STREAM_ID_MIN : stream_head(stream)->last_id;
-        if (stream != NULL && find_last(stream, &last)) {
-            *out = last.id;
+        if (stream != NULL && stream_head(stream)->length > 0) {
+            *out = stream_top_id(stream);
             (void)stream_id_step_down(out); /* that of an entry is above 0-0 */
         }
         return true;

@@ -73,11 +73,16 @@ static void send_entries(struct large_value *large, const struct stream *stream)
     if (!stream_id_step_up(&first)) {
         return;
     }
-    stream_walk_begin(&walk, stream, first, STREAM_ID_MAX, false);
+    if (large->polls) {
+        stream_walk_begin_polling(&walk, stream, first, large->rank);
+    } else {
+        stream_walk_begin(&walk, stream, first, STREAM_ID_MAX, false);
+    }
     while (!record_queue_is_full(large->queue) && stream_walk_next(&walk, &entry)) {
         put_entry(large, &entry);
         large->stream.sent_id = entry.id;
     }
+    large->is_starved = walk.is_starved;
 }
 
 /* The position of the first name above a given one: among the consumers of a group, or among the
@@ -154,7 +159,11 @@ static bool send_stream(struct large_value *large, const struct value *value)
 {
     const struct stream *stream = stream_of_const(value->container);
     struct stream_cursor *cursor = &large->stream;
+    large->is_starved = false;
     send_entries(large, stream);
+    if (large->is_starved) {
+        return false;
+    }
     while (cursor->stage != STREAM_STAGE_DONE && !record_queue_is_full(large->queue)) {
         if (cursor->stage == STREAM_STAGE_NEXT_GROUP) {
             send_next_group(large, stream);

@@ -13,6 +13,7 @@
 
 #include "command/transfer/record_queue.h"
 #include "kv/container.h"
+#include "kv/loader.h"
 #include "kv/state_hash.h"
 
 enum stream_stage {
@@ -38,8 +39,13 @@ struct large_value {
     struct slice key;
     enum value_type type;
     bool skips_due_fields; /* only for a value that does not change */
-    uint64_t position;     /* the length of the prefix */
-    struct buf touched;    /* names of members or consumers that the running change has altered */
+    /* With polls, cold parts are ordered with that rank instead of awaited. large_value_send then
+     * returns early, and sets is_starved. */
+    bool polls;
+    bool is_starved;
+    enum load_rank rank;
+    uint64_t position;  /* the length of the prefix */
+    struct buf touched; /* names of members or consumers that the running change has altered */
     struct stream_cursor stream;
 };
 

@@ -167,7 +167,9 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
         sender->is_spoiled = sender->needs_level = true;
         return;
     }
-    if (database != KEYSPACE_RETRIES && large_value_is_above(&value, sender->large_bytes)) {
+    /* Only the pieces of a stream can be sent without waiting for its cold nodes. */
+    if (database != KEYSPACE_RETRIES && (large_value_is_above(&value, sender->large_bytes) ||
+                                         keyspace_item_dropped_bytes(item) > 0)) {
         follow(sender, database, key, &value);
         return;
     }
@@ -189,11 +191,16 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
     record_queue_add_use(queue, sender->keyspace, database, item, sender->uses_ms);
 }
 
+static enum load_rank find_rank(const struct transfer_sender *sender)
+{
+    return sender->is_finishing ? LOAD_FOR_CLIENT : LOAD_IN_BACKGROUND;
+}
+
 /* Orders the value if it is cold. The item may be NULL. */
 static bool has_value(struct transfer_sender *sender, uint32_t database, const struct item *item)
 {
-    const enum load_rank rank = sender->is_finishing ? LOAD_FOR_CLIENT : LOAD_IN_BACKGROUND;
-    const bool is_there = keyspace_want(sender->keyspace, database, item, rank) == WANTED_IS_THERE;
+    const bool is_there =
+        keyspace_want(sender->keyspace, database, item, find_rank(sender)) == WANTED_IS_THERE;
     sender->awaits_values |= !is_there;
     return is_there;
 }
@@ -259,11 +266,17 @@ static void send_pieces(struct transfer_sender *sender, enum followed_state stat
         struct value value = keyspace_item_value(sender->keyspace, item);
         DEBUG_ASSERT(value.type == followed->value.type);
         size_t size_before = buf_size(&queue->records);
+        followed->value.polls = true;
+        followed->value.rank = find_rank(sender);
         bool is_done = large_value_send(&followed->value, &value);
         uint64_t sent = buf_size(&queue->records) - size_before;
         bool has_rest = !is_done && followed->unsent_bytes > sent;
         sender_set_unsent(sender, followed, has_rest ? followed->unsent_bytes - sent : 0);
         sender_set_state(sender, followed, is_done ? FOLLOWED_COPIED : state);
+        if (followed->value.is_starved) {
+            sender->awaits_values = true;
+            return;
+        }
     }
 }
 

@@ -381,9 +381,10 @@ uint64_t item_dropped_memory(const struct item *item)
     if (item_has_flag(item, ITEM_HAS_DROPPED_PARTS)) {
         return item_dropped_parts(item)->memory_bytes;
     }
-    if (item_is_stub(item)) {
-        memcpy(&word, item->body + item_word_offset(item), sizeof(word));
+    if (!item_is_stub(item)) {
+        return item_parts(item) == NULL ? 0 : item_parts(item)->cold.cold_bytes;
     }
+    memcpy(&word, item->body + item_word_offset(item), sizeof(word));
     const uint64_t memory = word >> STUB_MEMORY_SHIFT & STUB_MEMORY_MAX;
     return memory != 0 ? memory * STUB_MEMORY_UNIT : word >> STUB_BYTES_SHIFT;
 }

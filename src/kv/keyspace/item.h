@@ -118,7 +118,7 @@ struct item_facts item_facts(const struct item *item);
 /* Frees the box or container, and keeps its facts. */
 void item_make_stub(struct item *item);
 
-/* The memory that a stub's value took when it was dropped; 0 for any other item. */
+/* The memory that a stub's value, or the cold parts of a value, took when they were dropped. */
 uint64_t item_dropped_memory(const struct item *item);
 
 /* NULL: it is no stub, or its value has no parts. */

@@ -12,17 +12,19 @@
 void keyspace_set_loader(struct keyspace *keyspace, const struct loader *loader)
 {
     keyspace->cold.loader = loader;
+    keyspace->large.shared.cache.loader = loader;
 }
 
 void keyspace_drop_small_values(struct keyspace *keyspace)
 {
     keyspace->cold.drops_small = true;
+    cold_choose_parts(keyspace);
 }
 
 bool keyspace_allow_waits(struct keyspace *keyspace, bool is_allowed)
 {
-    const bool was_allowed = keyspace->cold.allows_waits;
-    keyspace->cold.allows_waits = is_allowed;
+    const bool was_allowed = keyspace->large.shared.cache.allows_waits;
+    keyspace->large.shared.cache.allows_waits = is_allowed;
     return was_allowed;
 }
 
@@ -100,6 +102,8 @@ void cold_count(struct keyspace *keyspace, struct database *database, struct ite
             item_dropped_parts(item) == NULL ? 0 : item_dropped_memory(item);
         keyspace->cold.has_stubs = true;
         keyspace->cold.coolings++;
+    } else if (cold_parts_of(item) != NULL) {
+        cold_count_parts(keyspace, database, cold_parts_of(item));
     } else if (database < &keyspace->databases[LIMIT_DATABASES] && is_loose(keyspace, item)) {
         item_set_flag(item, ITEM_IS_LOOSE, true);
         memory->loose_bytes += item_value_memory(item);
@@ -121,6 +125,8 @@ void cold_uncount(struct database *database, struct item *item)
         item_set_flag(item, ITEM_IS_LOOSE, false);
         memory->loose_bytes -= item_value_memory(item);
         memory->loose_parts_bytes -= item_parts(item) == NULL ? 0 : item_value_memory(item);
+    } else if (cold_parts_of(item) != NULL) {
+        cold_uncount_parts(database, cold_parts_of(item));
     }
 }
 
@@ -187,8 +193,11 @@ void cold_end_snapshot(struct keyspace *keyspace, bool is_saved)
 struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace)
 {
     const struct cold_state *cold = &keyspace->cold;
-    struct cold_figures figures = {
-        .lookups = cold->lookups, .drops = cold->drops, .loads = cold->loads};
+    const struct part_cache *cache = &keyspace->large.shared.cache;
+    struct cold_figures figures = {.lookups = cold->lookups,
+                                   .drops = cold->drops,
+                                   .loads = cold->loads + cache->loads,
+                                   .cached_bytes = part_cache_bytes(cache)};
     uint64_t loose_parts_bytes = 0;
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
         const struct database_memory *memory = &keyspace->databases[i].memory;
@@ -196,6 +205,8 @@ struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace)
         figures.parts_bytes += memory->loose_parts_bytes + memory->cold_parts_bytes;
         figures.loose_bytes += memory->loose_bytes;
         figures.cold_keys += memory->cold_keys;
+        figures.cold_parts += memory->cold_parts;
+        figures.single_bytes += memory->single_bytes;
         figures.cold_bytes += memory->cold_bytes;
     }
     const uint64_t parts_bytes = cold->unsaved.parts_bytes + cold->saving.parts_bytes;
@@ -209,7 +220,7 @@ struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace)
 
 uint64_t keyspace_traffic_bytes(const struct keyspace *keyspace)
 {
-    return keyspace->cold.traffic_bytes;
+    return keyspace->cold.traffic_bytes + keyspace->large.shared.cache.waited_bytes;
 }
 
 uint64_t keyspace_size_bytes(const struct keyspace *keyspace)
@@ -235,6 +246,9 @@ uint64_t keyspace_item_dropped_bytes(const struct item *item)
 
 uint64_t keyspace_item_pinned_bytes(const struct item *item)
 {
+    if (cold_parts_of(item) != NULL) {
+        return item_memory(item) - cold_parts_loose_bytes(cold_parts_of(item));
+    }
     return item_memory(item) - (item_has_flag(item, ITEM_IS_LOOSE) ? item_value_memory(item) : 0);
 }
 
@@ -301,6 +315,9 @@ void cold_note_released(struct keyspace *keyspace, const struct spot *spot)
         item->modified_index < keyspace->window.applied_index) {
         keyspace->cold.released_bytes += keyspace_item_weight(keyspace, item);
     }
+    if (item->type == VALUE_TYPE_STREAM) {
+        keyspace_release_parts(keyspace, item_facts(item).bytes);
+    }
 }
 
 void cold_begin_entry(struct keyspace *keyspace)
@@ -314,23 +331,26 @@ void cold_begin_entry(struct keyspace *keyspace)
     }
 }
 
+void keyspace_alter_part(struct keyspace *keyspace, uint64_t hash, uint64_t bytes)
+{
+    struct cold_state *cold = &keyspace->cold;
+    if (bytes > 0 && cold->altered[hash % ALTERED_HASHES] != hash) {
+        cold->altered[hash % ALTERED_HASHES] = hash;
+        cold->altered_bytes += bytes;
+    }
+}
+
 /* A change that has no effect or is undone leaves the modification index, but the undo journal may
  * hold the value. So it counts, and the table recognizes most repeats. */
 void cold_begin_change(struct keyspace *keyspace, const struct spot *spot)
 {
-    struct cold_state *cold = &keyspace->cold;
     const struct item *item = *spot->link;
     keyspace_load(keyspace, item);
     if (keyspace->budgets.data_bytes_max == 0 || spot->number >= LIMIT_DATABASES ||
         item->modified_index >= keyspace->window.applied_index) {
         return;
     }
-    const uint64_t bytes = keyspace_item_weight(keyspace, item);
-    const uint64_t hash = spot->hash + spot->number;
-    if (bytes > 0 && cold->altered[hash % ALTERED_HASHES] != hash) {
-        cold->altered[hash % ALTERED_HASHES] = hash;
-        cold->altered_bytes += bytes;
-    }
+    keyspace_alter_part(keyspace, spot->hash + spot->number, keyspace_item_weight(keyspace, item));
 }
 
 /* ---- Loading ---- */
@@ -440,6 +460,9 @@ enum result keyspace_install(struct keyspace *keyspace, const struct row_name *n
                              const struct slice *value)
 {
     keyspace->cold.arrivals++;
+    if (name->last_part != 0) {
+        return part_cache_install(&keyspace->large.shared.cache, name, value);
+    }
     const uint32_t number = keyspace_database_of_slot(keyspace, name->slot);
     if (number >= LIMIT_DATABASES) {
         return RESULT_OK;
@@ -468,6 +491,25 @@ enum wanted keyspace_want(struct keyspace *keyspace, uint32_t database, const st
                                                                                : WANTED_LATER;
 }
 
+enum wanted keyspace_want_whole(struct keyspace *keyspace, uint32_t database,
+                                const struct item *item, enum load_rank rank)
+{
+    struct container_parts *parts = item == NULL ? NULL : cold_parts_of(item);
+    if (parts == NULL || parts->cold.cold_count == 0 ||
+        parts->cold.cold_bytes > part_cache_want_bytes_max(parts)) {
+        return keyspace_want(keyspace, database, item, rank);
+    }
+    struct value_request request = {.rank = rank};
+    part_cache_want(parts, 0, parts->type->parts->cold->count(item_container(item)), &request);
+    return request.worst;
+}
+
+bool keyspace_is_suspended(const struct keyspace *keyspace)
+{
+    const struct loader *loader = keyspace->cold.loader;
+    return loader != NULL && loader->is_suspended(loader->context);
+}
+
 static uint32_t find_database(struct keyspace *keyspace, const struct item *item)
 {
     for (uint32_t i = 0;; i++) {
@@ -486,7 +528,8 @@ static __attribute__((noinline, cold)) void load(struct keyspace *keyspace, stru
     const struct loader *loader = keyspace->cold.loader;
     const uint32_t number = find_database(keyspace, stub);
     keyspace->cold.traffic_bytes += item_dropped_memory(stub);
-    while (item_is_stub(stub) && keyspace->cold.allows_waits && loader->can_wait(loader->context)) {
+    while (item_is_stub(stub) && keyspace->large.shared.cache.allows_waits &&
+           loader->can_wait(loader->context)) {
         (void)keyspace_want(keyspace, number, stub, LOAD_FOR_LOG);
         loader->wait(loader->context);
     }

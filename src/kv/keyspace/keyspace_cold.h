@@ -6,6 +6,7 @@
  * Invariant: the state files have a stub's row, with the same slot, key and modification index. So
  * a value is dropped only if a saved snapshot has it, and neither the undo journal nor the next
  * snapshot needs it. A value with parts (kv/container_parts.h) is dropped and loaded as a whole.
+ * A stream never becomes a stub, but its older parts leave memory singly (kv/cold_parts.h).
  *
  * keyspace_item_value, keyspace_item_container and every change of a value load a stub themselves.
  * They pause for that where keyspace_allow_waits permits it, and block the thread elsewhere. Code
@@ -18,8 +19,8 @@
 #define QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
 
 #include "base/limits.h"
-#include "base/state_row.h"
 #include "kv/keyspace/keyspace.h"
+#include "kv/loader.h"
 
 enum {
     /* Dropping a smaller value would free too little. LIMIT_COLD_VALUE_BYTES is the largest. */
@@ -27,32 +28,8 @@ enum {
     /* Such a value counts as at least this part of its row, so that maxdata bounds the files too.
      */
     COLD_ROW_DIVISOR = 2,
-};
-
-/* Who needs a value. Later ranks may use fewer of the loads that can be under way. */
-enum load_rank {
-    LOAD_FOR_LOG,
-    LOAD_FOR_CLIENT,
-    LOAD_FOR_LONE_READ, /* it passes the queue of the next two ranks */
-    LOAD_FOR_READ,
-    LOAD_AHEAD, /* for a read that cannot run yet */
-    LOAD_IN_BACKGROUND,
-    LOAD_RANKS
-};
-
-struct loader {
-    void *context; /* first argument of each */
-    /* Starts to read a row of about this size, unless that is under way. Its value comes through
-     * keyspace_install. False: too many loads are under way. */
-    bool (*order)(void *context, const struct row_name *name, uint64_t bytes, enum load_rank rank);
-    /* Whether the running code can pause, and the pause itself, which lasts at least one turn. */
-    bool (*can_wait)(void *context);
-    void (*wait)(void *context);
-    /* Whether other code has paused, and may have borrowed values. */
-    bool (*is_suspended)(void *context);
-    /* Reads a value at once into an empty buffer. The process ends if that fails. is_for_digest:
-     * the caller hashes all keys, which blocks in any case. */
-    void (*read)(void *context, const struct row_name *name, bool is_for_digest, struct buf *out);
+    /* With maxdata, a stream gets parts from this much memory on. */
+    COLD_PARTS_BYTES_MIN = 8 * 1024,
 };
 
 /* The loader is borrowed. Without one, no value is dropped. */
@@ -65,19 +42,29 @@ void keyspace_drop_small_values(struct keyspace *keyspace);
 /* Says whether the code that runs from now on is prepared for pauses. Returns the former state. */
 bool keyspace_allow_waits(struct keyspace *keyspace, bool is_allowed);
 
+/* Says whether the code that runs from now on hashes whole values, and so blocks in any case.
+ * Returns the former state. */
+bool keyspace_read_for_digest(const struct keyspace *keyspace, bool is_for_digest);
+
 /* ---- Loading ---- */
 
 bool keyspace_item_is_cold(const struct item *item);
 
-/* Whether any key is a stub. Takes constant time, and may be true shortly after the last is gone.
- */
+/* Whether any key or part is a stub. This takes constant time, and may be true shortly after the
+ * last one is gone. */
 bool keyspace_has_stubs(const struct keyspace *keyspace);
-
-enum wanted { WANTED_IS_THERE, WANTED_COMES, WANTED_LATER /* no load was free for it */ };
 
 /* Orders the value of a stored item, which may be NULL, unless it is in memory. */
 enum wanted keyspace_want(struct keyspace *keyspace, uint32_t database, const struct item *item,
                           enum load_rank rank);
+
+/* As keyspace_want, for a caller that copies the whole value. It also orders the cold parts of
+ * a stream, if they fit into the cache together. */
+enum wanted keyspace_want_whole(struct keyspace *keyspace, uint32_t database,
+                                const struct item *item, enum load_rank rank);
+
+/* Whether other code has paused, and may be in the middle of changing a value. */
+bool keyspace_is_suspended(const struct keyspace *keyspace);
 
 /* Loads the value of a stored item now, if it is cold. */
 void keyspace_load(const struct keyspace *keyspace, const struct item *item);
@@ -135,8 +122,11 @@ struct cold_figures {
     uint64_t spared_bytes;  /* the part of that which keyspace_spare_parts exempts */
     uint64_t parts_bytes;   /* the memory of all droppable values with parts, if they were hot */
     uint64_t cold_keys;
-    uint64_t cold_bytes; /* the memory that their values took */
-    uint64_t lookups;    /* by reads and writes, that have found a key */
+    uint64_t cold_parts;   /* of values whose other parts are in memory */
+    uint64_t single_bytes; /* the share of loose_bytes in parts that are dropped singly */
+    uint64_t cached_bytes; /* the memory of cold parts that were loaded for reads */
+    uint64_t cold_bytes;   /* the memory that cold values and parts took */
+    uint64_t lookups;      /* by reads and writes, that have found a key */
     uint64_t drops;
     uint64_t loads;
 };
@@ -154,7 +144,7 @@ uint64_t keyspace_size_bytes(const struct keyspace *keyspace);
 uint64_t keyspace_key_size_bytes(const struct keyspace *keyspace, uint32_t database,
                                  const struct item *item);
 
-/* The memory that a cold value took; 0 for a hot one. */
+/* The memory that a cold value, or the cold parts of a value, took. */
 uint64_t keyspace_item_dropped_bytes(const struct item *item);
 
 /* The memory that an item takes however many values are dropped. */
@@ -169,6 +159,15 @@ uint64_t keyspace_item_saved_bytes(const struct keyspace *keyspace, const struct
 /* An estimate of a value's memory that is equal on all nodes; 0 if no node can drop the value.
  * Below LEVEL_DATA_SIZES it is keyspace_item_loadable_bytes. */
 uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item *item);
+
+/* Whether the rules of maxdata count the parts that a command uses of values such as streams. They
+ * do once the values with parts no longer fit into memory, which is equal on all nodes. */
+bool keyspace_weighs_parts(const struct keyspace *keyspace);
+
+/* While they do, these add a changed part to keyspace_altered_bytes, unless the entry has changed
+ * it shortly before, and add removed parts to keyspace_released_bytes. */
+void keyspace_alter_part(struct keyspace *keyspace, uint64_t hash, uint64_t bytes);
+void keyspace_release_parts(struct keyspace *keyspace, uint64_t bytes);
 
 /* Says whether collections of over 1,024 elements have a weight. They have none at first. All
  * nodes must make the same choice for an entry. */

@@ -1,10 +1,12 @@
 /* keyspace_cold_state.h -- private: what the keyspace keeps for keyspace_cold.h, and the hooks that
- * keep it right. keyspace_cold.c loads values, and keyspace_sweep.c drops them. */
+ * keep it right. keyspace_cold.c loads values, and keyspace_sweep.c drops them.
+ * keyspace_cold_parts.c does both for the values whose parts leave memory singly. */
 #ifndef QUORUM_KV_KEYSPACE_KEYSPACE_COLD_STATE_H
 #define QUORUM_KV_KEYSPACE_KEYSPACE_COLD_STATE_H
 
 #include "kv/keyspace/keyspace_cold.h"
 
+struct container_parts;
 struct database;
 struct spot;
 
@@ -12,7 +14,6 @@ enum { ALTERED_HASHES = 256, ORDINARY_ENTRY_BYTES = 8 * 1024 * 1024 };
 
 struct cold_state {
     const struct loader *loader;
-    bool allows_waits;
     bool has_stubs;
     bool drops_small;
     bool spares_parts;
@@ -51,6 +52,27 @@ struct cold_state {
  * container is not counted during a change. */
 void cold_count(struct keyspace *keyspace, struct database *database, struct item *item);
 void cold_uncount(struct database *database, struct item *item);
+
+/* The parts of an item's value if they are dropped singly, or else NULL. */
+struct container_parts *cold_parts_of(const struct item *item);
+
+/* Sets the size from which such values get parts. */
+void cold_choose_parts(struct keyspace *keyspace);
+
+/* Drops some saved parts of such values. Returns whether it has found any. */
+bool cold_drop_parts(struct keyspace *keyspace);
+
+/* Loads some of their cold parts back. False: it has to wait for a load, or has found none. */
+bool cold_warm_parts(struct keyspace *keyspace);
+
+/* Adds such a value to the counts of its database, and takes it out. */
+void cold_count_parts(struct keyspace *keyspace, struct database *database,
+                      struct container_parts *parts);
+void cold_uncount_parts(struct database *database, struct container_parts *parts);
+
+/* A restore has added this much droppable memory to such a value. Drops parts if memory is full. */
+void cold_note_restored_parts(struct keyspace *keyspace, struct container_parts *parts,
+                              uint64_t bytes);
 
 /* A value that the state files may lack has taken this much more memory. */
 void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint64_t bytes);

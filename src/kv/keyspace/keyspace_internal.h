@@ -85,6 +85,8 @@ struct database_memory {
     uint64_t loose_bytes; /* these three as in struct cold_figures */
     uint64_t cold_keys;
     uint64_t cold_bytes;
+    uint64_t cold_parts; /* these two as well */
+    uint64_t single_bytes;
     uint64_t loose_parts_bytes; /* the shares of values with parts in loose_bytes and cold_bytes */
     uint64_t cold_parts_bytes;
     uint64_t row_surcharge; /* what keyspace_size_bytes adds for rows that are large on disk */

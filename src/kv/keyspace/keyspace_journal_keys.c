@@ -124,8 +124,11 @@ static void hold_copy(struct keyspace *keyspace, struct saved_key *saved, const 
 /* Returns whether the value at the key is still live. */
 static bool bound_log(struct keyspace *keyspace, struct saved_key *saved, const struct value *value)
 {
-    uint64_t bytes =
-        value->container == NULL ? value->string.size : container_data_bytes(value->container);
+    /* An undo in a copy would have to load the cold parts that were removed. */
+    const uint64_t bytes = value->container == NULL
+                               ? value->string.size
+                               : container_data_bytes(value->container) +
+                                     cold_parts_removed_bytes(container_parts_of(value->container));
     if (buf_size(&saved->origin->log) + saved->origin->work > bytes + LOG_SLACK_BYTES) {
         hold_copy(keyspace, saved, value);
     }

@@ -23,6 +23,7 @@ void keyspace_set_budgets(struct keyspace *keyspace, const struct budgets *budge
 {
     keyspace->budgets = *budgets;
     keyspace->has_budgets = true;
+    cold_choose_parts(keyspace);
 }
 
 enum json_choice keyspace_json_choice(const struct keyspace *keyspace)

@@ -96,14 +96,21 @@ static enum result restore_part(struct keyspace *keyspace, const struct state_ro
     }
     const struct container *container = item_container(item);
     const uint64_t bytes_before = container_memory(container);
-    const enum result result = container_parts_load(container_parts_of(container), row);
+    struct container_parts *parts = container_parts_of(container);
+    const uint64_t hot_bytes = parts->cold.hot_bytes;
+    const enum result result = container_parts_load(parts, row);
+    if (result == RESULT_OK) {
+        note_index(keyspace, row->modified_index);
+    }
+    if (result == RESULT_OK && parts->cold.hot_bytes > hot_bytes) {
+        cold_note_restored_parts(keyspace, parts, parts->cold.hot_bytes - hot_bytes);
+    }
     keyspace->item_bytes += container_memory(container) - bytes_before;
     database->memory.item_bytes += container_memory(container) - bytes_before;
     if (result != RESULT_OK) {
         return result;
     }
-    note_index(keyspace, row->modified_index);
-    if (container_parts_of(container)->awaited == 0) {
+    if (parts->awaited == 0) {
         value->count = 0;
         keyspace_resize_data(keyspace, database, CONTAINER_EMPTY_DATA_BYTES,
                              container_data_bytes(container));
@@ -166,6 +173,7 @@ enum result keyspace_restore_end(struct keyspace *keyspace)
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         keyspace->databases[i].changed = changed_map_of(&keyspace->databases[i].dict);
     }
-    keyspace->cold.has_stubs = keyspace_cold_figures(keyspace).cold_keys > 0;
+    const struct cold_figures figures = keyspace_cold_figures(keyspace);
+    keyspace->cold.has_stubs = figures.cold_keys + figures.cold_parts > 0;
     return large_containers_restore_end(&keyspace->large);
 }

@@ -190,9 +190,11 @@ static void add_to_content_hash(struct item *item, void *context)
 
 static uint64_t hash_content(struct content_hash hash)
 {
+    const bool was_for_digest = keyspace_read_for_digest(hash.keyspace, true);
     for (; hash.database < KEYSPACE_DATABASES; hash.database++) {
         dict_for_each(&hash.keyspace->databases[hash.database].dict, add_to_content_hash, &hash);
     }
+    (void)keyspace_read_for_digest(hash.keyspace, was_for_digest);
     return hash.sum;
 }
 

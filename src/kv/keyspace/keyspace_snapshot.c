@@ -565,7 +565,7 @@ uint64_t keyspace_snapshot_overhead(const struct keyspace *keyspace)
 {
     const struct snapshot *snapshot = &keyspace->snapshot;
     uint64_t bytes = keyspace->window.images.capacity + snapshot->long_row.row.capacity +
-                     keyspace->large.shared.bytes;
+                     keyspace->large.shared.bytes + part_cache_bytes(&keyspace->large.shared.cache);
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         bytes += dict_memory(&keyspace->databases[i].removed.dict);
         bytes += dict_memory(&keyspace->databases[i].leaving.dict);

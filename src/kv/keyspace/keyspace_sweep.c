@@ -20,6 +20,9 @@ enum {
     /* Saved values keep this part of the limit, even if unsaved ones need all of it. Otherwise the
      * sweep would search the whole table for each of the last few. */
     KEPT_DIVISOR = 8,
+    /* The old parts of streams go before any key while they take more than this part of the limit.
+     */
+    SINGLE_DIVISOR = 4,
     IDLE_ROUNDS_MAX = 3,
     ROOM_BYTES = 256 * 1024, /* keyspace_make_room sweeps after this much was loaded */
     FREQUENCY_MAX = 255,
@@ -48,7 +51,12 @@ void keyspace_limit_values(struct keyspace *keyspace, uint64_t bytes_max, int64_
     cold->pinned_bytes = count_pinned_bytes(keyspace);
     cold->displaced_bytes = 0;
     cold->written_bytes = 0;
-    cold->has_stubs = cold->has_stubs && keyspace_cold_figures(keyspace).cold_keys > 0;
+    const struct cold_figures figures = keyspace_cold_figures(keyspace);
+    cold->has_stubs = figures.cold_keys + figures.cold_parts > 0;
+    struct part_cache *cache = &keyspace->large.shared.cache;
+    cache->values_bytes_max = bytes_max;
+    cache->spare_bytes = minus_u64(bytes_max, figures.loose_bytes);
+    cache->now_ms = now_ms;
 }
 
 static void drop(struct keyspace *keyspace, struct database *database, struct item *item)
@@ -159,12 +167,13 @@ static void sweep_step(struct keyspace *keyspace, bool spares_source)
 {
     struct cold_state *cold = &keyspace->cold;
     struct database *database = &keyspace->databases[cold->database];
+    const bool has_candidates = database->memory.loose_bytes > database->memory.single_bytes;
     struct candidate sample[2 * SAMPLE_VALUES]; /* so that the last bucket fits */
     uint32_t count = 0;
     struct bucket *bucket = NULL;
     struct item **link = NULL;
     for (uint32_t i = 0; i < STEP_BUCKETS && count < SAMPLE_VALUES &&
-                         (bucket = next_bucket(keyspace, database->memory.loose_bytes > 0)) != NULL;
+                         (bucket = next_bucket(keyspace, has_candidates)) != NULL;
          i++) {
         for (uint32_t at = 0; count < 2 * SAMPLE_VALUES && (link = bucket_link(bucket, at)) != NULL;
              at++) {
@@ -200,37 +209,45 @@ static void sweep_step(struct keyspace *keyspace, bool spares_source)
     }
 }
 
-static bool is_over_limit(const struct keyspace *keyspace)
+static bool is_over_limit(const struct keyspace *keyspace, const struct cold_figures *figures)
 {
     const struct cold_state *cold = &keyspace->cold;
     if (cold->bytes_max == UINT64_MAX || cold->loader == NULL ||
         cold->idle_rounds >= IDLE_ROUNDS_MAX) {
         return false;
     }
-    const struct cold_figures figures = keyspace_cold_figures(keyspace);
+    const uint64_t bytes = figures->loose_bytes + figures->cached_bytes;
     if (cold->displaced_bytes > 0) {
-        return figures.loose_bytes + cold->displaced_bytes > cold->bytes_max;
+        return bytes + cold->displaced_bytes > cold->bytes_max;
     }
     /* unsaved_bytes still counts values that were removed again, and no snapshot corrects it during
      * an entry. It must not keep the sweep from dropping what a long entry loads. */
     const uint64_t kept = cold->bytes_max / KEPT_DIVISOR;
-    const uint64_t held = cold->gained_bytes > 2 * kept ? 0 : figures.unsaved_bytes + kept;
-    return figures.loose_bytes > (cold->bytes_max == 0 ? 0 : max_u64(cold->bytes_max, held));
+    const uint64_t held = cold->gained_bytes > 2 * kept ? 0 : figures->unsaved_bytes + kept;
+    return bytes > (cold->bytes_max == 0 ? 0 : max_u64(cold->bytes_max, held));
 }
 
 static bool drop_some(struct keyspace *keyspace, bool spares_source)
 {
-    keyspace->cold.loaded_bytes = 0;
-    if (!is_over_limit(keyspace)) {
+    struct cold_state *cold = &keyspace->cold;
+    cold->loaded_bytes = 0;
+    const struct cold_figures figures = keyspace_cold_figures(keyspace);
+    if (!is_over_limit(keyspace, &figures)) {
         return false;
     }
-    sweep_step(keyspace, spares_source);
+    const bool prefers_parts = figures.single_bytes > cold->bytes_max / SINGLE_DIVISOR ||
+                               figures.single_bytes == figures.loose_bytes || cold->idle_rounds > 0;
+    if (prefers_parts && cold_drop_parts(keyspace)) {
+        cold->idle_rounds = 0;
+    } else {
+        sweep_step(keyspace, spares_source);
+    }
     return true;
 }
 
 bool keyspace_drop_some(struct keyspace *keyspace)
 {
-    return drop_some(keyspace, false);
+    return part_cache_shrink(&keyspace->large.shared.cache) || drop_some(keyspace, false);
 }
 
 /* Housekeeping does not run during an entry, which may remove each value that it has loaded. */
@@ -347,6 +364,9 @@ void keyspace_make_room_for(struct keyspace *keyspace, uint64_t bytes,
 bool keyspace_warm_some(struct keyspace *keyspace)
 {
     struct cold_state *cold = &keyspace->cold;
+    if (keyspace_cold_figures(keyspace).cold_keys == 0) {
+        return cold_warm_parts(keyspace);
+    }
     const uint32_t number = cold->database;
     const bool has_stubs = keyspace->databases[number].memory.cold_keys > 0;
     struct bucket *bucket = NULL;

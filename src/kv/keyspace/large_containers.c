@@ -18,6 +18,8 @@ void large_containers_init(struct large_containers *large, struct snapshot_windo
     *large = (struct large_containers){
         .shared = {.window = window, .next_slot = STATE_ROW_PARTS_SLOT_MIN}, .garbage = garbage};
     list_init(&large->shared.dropped);
+    list_init(&large->shared.sweepable);
+    part_cache_init(&large->shared.cache);
 }
 
 static void release(struct large_containers *large, struct container_parts *parts)
@@ -36,22 +38,27 @@ void large_containers_deinit(struct large_containers *large)
     while (!list_is_empty(&large->shared.dropped)) {
         dropped_parts_release(LIST_MEMBER(large->shared.dropped.next, struct dropped_parts, link));
     }
+    part_cache_deinit(&large->shared.cache);
     mem_free(large->shared.dead_slots);
     mem_free(large->restored);
     large_containers_init(large, large->shared.window, large->garbage);
 }
 
-static bool is_large(const struct container *container)
+static bool is_large(const struct large_containers *large, const struct container *container)
 {
+    const struct parts_operations *operations = container_types[container->type].parts;
     return container_count(container) > LARGE_CONTAINER_ELEMENTS_MIN ||
-           container_memory(container) > container_types[container->type].parts->small_bytes_max;
+           container_memory(container) > operations->small_bytes_max ||
+           (large->cold_bytes_min != 0 && operations->cold != NULL &&
+            container_memory(container) >= large->cold_bytes_min &&
+            operations->cold->count(container) > 1);
 }
 
 void large_containers_watch(struct large_containers *large, uint32_t database_slot,
                             struct container *container)
 {
     struct container_parts *parts = container_parts_of(container);
-    if (parts == NULL && !container->is_pack && is_large(container)) {
+    if (parts == NULL && !container->is_pack && is_large(large, container)) {
         parts =
             container_parts_create(&large->shared, large->shared.next_slot++, database_slot,
                                    container_as_full(container), &container_types[container->type]);

@@ -19,6 +19,9 @@ struct large_containers {
     struct container_parts_shared shared;
     struct garbage *garbage; /* takes those that were held */
     bool has_flushed;        /* the running snapshot needs some of a flushed database */
+    /* From this much memory on, a container gets parts if they can leave memory singly
+     * (kv/cold_parts.h). 0: it is treated like any other. */
+    uint32_t cold_bytes_min;
     /* The first of the dead slots, which the running snapshot drops. */
     uint32_t leaving_count;
     uint32_t leaving_at; /* of the walk */

@@ -2,7 +2,7 @@
 #include "kv/stream/stream.h"
 
 #include "base/assert.h"
-#include "kv/stream/stream_internal.h"
+#include "kv/stream/stream_cold.h"
 #include "kv/stream/stream_node_row.h"
 #include "kv/stream/stream_parts.h"
 
@@ -31,10 +31,22 @@ const struct stream_head *stream_head(const struct stream *stream)
 
 struct stream_id stream_first_id(const struct stream *stream)
 {
-    struct stream_entry entry;
-    struct stream_walk walk;
-    stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, false);
-    return stream_walk_next(&walk, &entry) ? entry.id : STREAM_ID_MIN;
+    for (uint32_t i = 0; i < stream_nodes_count(stream); i++) {
+        if (stream_node_at(stream, i)->live > 0) {
+            return stream_node_first_id(stream_node_at(stream, i));
+        }
+    }
+    return STREAM_ID_MIN;
+}
+
+struct stream_id stream_top_id(const struct stream *stream)
+{
+    for (uint32_t i = stream_nodes_count(stream); i-- > 0;) {
+        if (stream_node_at(stream, i)->live > 0) {
+            return stream_node_last_id(stream_node_at(stream, i));
+        }
+    }
+    return STREAM_ID_MIN;
 }
 
 uint32_t stream_nodes_count(const struct stream *stream)
@@ -57,13 +69,38 @@ uint32_t stream_node_of(const struct stream *stream, struct stream_id id)
     return first;
 }
 
+/* Whether a node is cold, and has no entry from first to last. */
+static bool is_cold_outside(const struct stream_node *node, struct stream_id first,
+                            struct stream_id last)
+{
+    return node->is_cold && (stream_id_compare(stream_node_first_id(node), last) > 0 ||
+                             stream_id_compare(stream_node_last_id(node), first) < 0);
+}
+
+/* Returns the position of an entry's node, and sets its offset there. UINT32_MAX: there is none. */
+static uint32_t locate(const struct stream *stream, struct stream_id id, uint32_t *offset,
+                       struct stream_entry *out)
+{
+    const uint32_t position = stream_node_of(stream, id);
+    return stream_nodes_count(stream) > 0 &&
+                   !is_cold_outside(stream_node_at(stream, position), id, id) &&
+                   stream_node_find(stream_read_node(stream, position, NULL), id, offset, out)
+               ? position
+               : UINT32_MAX;
+}
+
 bool stream_find(const struct stream *stream, struct stream_id id, struct stream_entry *out)
 {
     struct stream_entry entry;
-    uint32_t offset = 0;
-    return stream_nodes_count(stream) > 0 &&
-           stream_node_find(stream_node_at(stream, stream_node_of(stream, id)), id, &offset,
-                            out == NULL ? &entry : out);
+    return locate(stream, id, &(uint32_t){0}, out == NULL ? &entry : out) != UINT32_MAX;
+}
+
+bool stream_may_have(const struct stream *stream, struct stream_id id)
+{
+    const struct stream_node *node =
+        stream_has_cold(stream) ? stream_node_at(stream, stream_node_of(stream, id)) : NULL;
+    return node != NULL && node->is_cold ? !is_cold_outside(node, id, id)
+                                         : stream_find(stream, id, NULL);
 }
 
 uint64_t stream_estimate(const struct stream *stream, struct stream_id first, struct stream_id last)
@@ -96,55 +133,88 @@ static void collect_offsets(struct stream_walk *walk, const struct stream_node *
     walk->known_from = walk->left > STREAM_WALK_OFFSETS ? walk->left - STREAM_WALK_OFFSETS : 0;
 }
 
-void stream_walk_begin(struct stream_walk *walk, const struct stream *stream,
-                       struct stream_id first, struct stream_id last, bool is_backward)
+/* Opens the node at the walk's position. False: the walk ends there. */
+static bool enter(struct stream_walk *walk)
+{
+    if (walk->position >= stream_nodes_count(walk->stream) ||
+        is_cold_outside(stream_node_at(walk->stream, walk->position), walk->first, walk->last)) {
+        return false;
+    }
+    const struct stream_node *node = stream_read_node(walk->stream, walk->position, &walk->reader);
+    walk->node = node;
+    walk->is_starved = node == NULL;
+    if (node != NULL && walk->reader.is_backward) {
+        collect_offsets(walk, node, UINT32_MAX);
+    } else if (node != NULL) {
+        walk->offsets[0] = node->entries_offset;
+    }
+    return node != NULL;
+}
+
+static bool enter_next(struct stream_walk *walk)
+{
+    walk->position = walk->reader.is_backward ? walk->position - 1 : walk->position + 1;
+    return enter(walk);
+}
+
+static void begin_walk(struct stream_walk *walk, const struct stream *stream,
+                       struct stream_id first, struct stream_id last, struct part_reader reader)
 {
     walk->first = first;
     walk->last = last;
-    walk->is_backward = is_backward;
-    walk->node = NULL;
-    if (stream_nodes_count(stream) == 0) {
-        return;
-    }
     walk->stream = stream;
-    walk->position = stream_node_of(stream, is_backward ? last : first);
-    const struct stream_node *node = stream_node_at(stream, walk->position);
-    if (is_backward) {
-        collect_offsets(walk, node, UINT32_MAX);
-    } else {
+    walk->reader = reader;
+    walk->is_starved = false;
+    walk->position = stream_node_of(stream, reader.is_backward ? last : first);
+    /* The range may begin in the gap after the entries of a cold node. */
+    if (!enter(walk) && (walk->is_starved || !enter_next(walk))) {
+        walk->node = NULL;
+    } else if (!reader.is_backward) {
         struct stream_entry entry;
-        walk->node = node;
-        (void)stream_node_find(node, first, &walk->offsets[0], &entry);
+        (void)stream_node_find(walk->node, first, &walk->offsets[0], &entry);
     }
+}
+
+void stream_walk_begin(struct stream_walk *walk, const struct stream *stream,
+                       struct stream_id first, struct stream_id last, bool is_backward)
+{
+    begin_walk(walk, stream, first, last, (struct part_reader){.is_backward = is_backward});
+}
+
+void stream_walk_begin_polling(struct stream_walk *walk, const struct stream *stream,
+                               struct stream_id first, enum load_rank rank)
+{
+    begin_walk(walk, stream, first, STREAM_ID_MAX,
+               (struct part_reader){.polls = true, .rank = rank});
+}
+
+void stream_walk_begin_last(struct stream_walk *walk, const struct stream *stream)
+{
+    const struct stream_node *node = stream_node_at(stream, stream_nodes_count(stream) - 1);
+    stream_walk_begin(walk, stream, stream_node_first_id(node), STREAM_ID_MAX, false);
 }
 
 static bool next_backward(struct stream_walk *walk, struct stream_entry *out)
 {
-    const struct stream_node *node = walk->node;
     if (walk->left > 0 && walk->left == walk->known_from) {
-        collect_offsets(walk, node, walk->left);
+        collect_offsets(walk, walk->node, walk->left);
     }
     while (walk->left == 0) {
-        if (walk->position == 0) {
+        if (!enter_next(walk)) {
             return false;
         }
-        node = stream_node_at(walk->stream, --walk->position);
-        collect_offsets(walk, node, UINT32_MAX);
     }
     uint32_t offset = walk->offsets[--walk->left % STREAM_WALK_OFFSETS];
-    return stream_node_next(node, &offset, out) && stream_id_compare(out->id, walk->first) >= 0;
+    return stream_node_next(walk->node, &offset, out) &&
+           stream_id_compare(out->id, walk->first) >= 0;
 }
 
 static bool next_forward(struct stream_walk *walk, struct stream_entry *out)
 {
-    const struct stream_node *node = walk->node;
-    while (!stream_node_next(node, &walk->offsets[0], out)) {
-        if (++walk->position == stream_nodes_count(walk->stream)) {
+    while (!stream_node_next(walk->node, &walk->offsets[0], out)) {
+        if (!enter_next(walk)) {
             return false;
         }
-        node = stream_node_at(walk->stream, walk->position);
-        walk->node = node;
-        walk->offsets[0] = node->entries_offset;
     }
     return stream_id_compare(out->id, walk->last) <= 0;
 }
@@ -152,7 +222,7 @@ static bool next_forward(struct stream_walk *walk, struct stream_entry *out)
 bool stream_walk_next(struct stream_walk *walk, struct stream_entry *out)
 {
     if (walk->node != NULL &&
-        !(walk->is_backward ? next_backward(walk, out) : next_forward(walk, out))) {
+        !(walk->reader.is_backward ? next_backward(walk, out) : next_forward(walk, out))) {
         walk->node = NULL;
     }
     return walk->node != NULL;
@@ -191,10 +261,9 @@ static void mix_entry(struct stream *stream, const struct stream_node *node,
 void stream_insert_node(struct stream *stream, uint32_t position, struct stream_node *node,
                         uint64_t number)
 {
-    uint64_t *bytes = &stream->container.bytes;
-    *bytes += stream_node_memory(node);
+    stream_count_node(stream, node, 1);
     stream_part_add(stream, STREAM_PART_NODE, &node->part, number);
-    pointer_list_insert(&stream->nodes, position, node, bytes);
+    pointer_list_insert(&stream->nodes, position, node, &stream->container.bytes);
     stream_tree_note(stream, position, true);
     stream->head.length += node->live;
     stream->container.count += node->live + 1u;
@@ -212,11 +281,14 @@ uint32_t stream_drop_node(struct stream *stream, uint32_t position)
     struct stream_node *node = stream_node_at(stream, position);
     uint32_t elements = node->live + 1u;
     stream_log_node_drop(stream, position);
+    if (node->is_cold && stream->container.parts != NULL) {
+        cold_parts_note_removed(stream->container.parts, stream_node_facts(node));
+    }
     stream_part_touch(stream, &node->part);
     stream->head.length -= node->live;
     stream->container.count -= elements;
     stream->container.text_bytes -= node->listpack_size;
-    stream->container.bytes -= stream_node_memory(node);
+    stream_count_node(stream, node, -1);
     stream_part_remove(stream, &node->part);
     stream_tree_note(stream, position, false);
     pointer_list_remove(&stream->nodes, position, &stream->container.bytes);
@@ -235,16 +307,16 @@ void stream_replace_node(struct stream *stream, uint32_t position, struct stream
 
 static void append_to_node(struct stream *stream, uint32_t position, struct stream_new_entry *entry)
 {
-    struct stream_node *node = stream_node_at(stream, position);
+    struct stream_node *node = stream_warm_node(stream, position);
     stream_log_node_end(stream, position);
     stream_part_touch(stream, &node->part);
     node->is_kept = false;
-    stream->container.bytes -= stream_node_memory(node);
+    stream_count_node(stream, node, -1);
     stream->container.text_bytes -= node->listpack_size;
     node = stream_node_append(node, entry);
     stream_replace_node(stream, position, node);
     stream->container.text_bytes += node->listpack_size;
-    stream->container.bytes += stream_node_memory(node);
+    stream_count_node(stream, node, 1);
     mix_entry(stream, node, entry, false);
     stream->head.length++;
     stream->container.count++;
@@ -255,10 +327,13 @@ static void append_node(struct stream *stream, struct stream_new_entry *entry)
     uint32_t count = stream_nodes_count(stream);
     struct stream_node *last = count == 0 ? NULL : stream_node_at(stream, count - 1);
     if (last != NULL && last->has_slack) {
-        stream->container.bytes -= stream_node_memory(last);
+        stream_count_node(stream, last, -1);
         last = stream_node_set_slack(last, false);
-        stream->container.bytes += stream_node_memory(last);
+        stream_count_node(stream, last, 1);
         stream_replace_node(stream, count - 1, last);
+    }
+    if (last != NULL && stream->container.parts != NULL && !last->is_cold) {
+        stream->container.parts->cold.unsaved_bytes += cold_parts_gain(stream_node_memory(last));
     }
     struct stream_node *node = stream_node_create(entry);
     node = stream_node_append(stream_node_set_slack(node, count >= SLACK_NODES_MIN), entry);
@@ -292,7 +367,7 @@ void stream_append(struct stream *stream, struct stream_id id, const struct slic
 void stream_end_node(struct stream *stream, const struct container_limits *limits)
 {
     if (stream_nodes_count(stream) > 0) {
-        struct stream_node *node = stream_node_at(stream, stream_nodes_count(stream) - 1);
+        struct stream_node *node = stream_warm_node(stream, stream_nodes_count(stream) - 1);
         stream_log_node_end(stream, stream_nodes_count(stream) - 1);
         stream_part_touch(stream, &node->part);
         node->added = (uint16_t)stream_node_entries_max(limits);
@@ -305,7 +380,10 @@ uint32_t stream_thin_out(struct stream *stream, uint32_t position, uint32_t offs
     struct stream_node *node = stream_node_at(stream, position);
     stream_log_node_cut(stream, position, offset, count);
     stream_part_touch(stream, &node->part);
-    stream->container.bytes -= stream_node_memory(node);
+    if (stream->container.parts != NULL) {
+        cold_parts_note_edit(stream->container.parts, node->part.number);
+    }
+    stream_count_node(stream, node, -1);
     node = stream_node_remove(node, offset, count);
     stream_replace_node(stream, position, node);
     if (stream->container.erases && stream_node_has_unused_fields(node)) {
@@ -315,7 +393,7 @@ uint32_t stream_thin_out(struct stream *stream, uint32_t position, uint32_t offs
         stream_replace_node(stream, position, node);
         offset += node->entries_offset;
     }
-    stream->container.bytes += stream_node_memory(node);
+    stream_count_node(stream, node, 1);
     stream->head.length -= count;
     stream->container.count -= count;
     return offset;
@@ -325,16 +403,16 @@ bool stream_delete(struct stream *stream, struct stream_id id)
 {
     struct stream_entry entry;
     uint8_t id_bytes[STREAM_ID_BYTES];
-    uint32_t position = stream_node_of(stream, id);
     uint32_t offset = 0;
-    if (stream_nodes_count(stream) == 0 ||
-        !stream_node_find(stream_node_at(stream, position), id, &offset, &entry)) {
+    const uint32_t position = locate(stream, id, &offset, &entry);
+    if (position == UINT32_MAX) {
         return false;
     }
     stream_note(stream, CONTAINER_REMOVE, 0, stream_id_bytes(id, id_bytes), slice_of(NULL, 0));
     if (stream_node_at(stream, position)->live == 1) {
         (void)stream_drop_node(stream, position);
     } else {
+        (void)stream_warm_node(stream, position);
         (void)stream_thin_out(stream, position, offset, 1);
     }
     if (stream_id_compare(id, stream->head.max_deleted_id) > 0) {

@@ -7,6 +7,10 @@
  *
  * Entries lie packed in nodes. Which node an entry is in is replicated, for trimming about removes
  * whole nodes.
+ *
+ * The older nodes of a large stream may be only on disk (kv/cold_parts.h). Whatever needs their
+ * entries loads them, and pauses or blocks as keyspace_load does. So an entry is borrowed only
+ * until three more were found, or a walk has reached three more nodes.
  */
 #ifndef QUORUM_KV_STREAM_STREAM_H
 #define QUORUM_KV_STREAM_STREAM_H
@@ -14,6 +18,7 @@
 #include "kv/container.h"
 #include "kv/container_limits.h"
 #include "kv/element.h"
+#include "kv/part_cache.h"
 #include "kv/stream/stream_id.h"
 
 /* A node that has so many entries, deleted ones included, or would have so many bytes in Redis,
@@ -48,6 +53,9 @@ const struct stream_head *stream_head(const struct stream *stream);
 /* The ID of the first entry, or 0-0 when there is none. */
 struct stream_id stream_first_id(const struct stream *stream);
 
+/* The ID of the last entry, or 0-0 when there is none. Neither function loads a node. */
+struct stream_id stream_top_id(const struct stream *stream);
+
 /* The nodes that the entries lie in (XINFO STREAM, radix-tree-keys). */
 uint32_t stream_nodes_count(const struct stream *stream);
 
@@ -79,6 +87,9 @@ bool stream_entry_has_fields_of(const struct stream_entry *entry, const struct s
 /* Finds the entry with an ID; false when there is none. out may be NULL. */
 bool stream_find(const struct stream *stream, struct stream_id id, struct stream_entry *out);
 
+/* As stream_find without a load: an entry in the middle of a cold node may have been deleted. */
+bool stream_may_have(const struct stream *stream, struct stream_id id);
+
 /* About how many entries lie between two IDs: those of the nodes that a walk would go through. */
 uint64_t stream_estimate(const struct stream *stream, struct stream_id first,
                          struct stream_id last);
@@ -90,8 +101,9 @@ enum { STREAM_WALK_OFFSETS = 128 };
 struct stream_walk {
     struct stream_id first;
     struct stream_id last;
-    bool is_backward;
     const struct stream *stream;
+    struct part_reader reader;
+    bool is_starved;   /* it polls, and has ended at a node that is being loaded */
     const void *node;  /* NULL: at its end */
     uint32_t position; /* of the node */
     /* In the node: forwards one, of the next entry; backwards those of the last entries that are to
@@ -106,8 +118,35 @@ struct stream_walk {
 void stream_walk_begin(struct stream_walk *walk, const struct stream *stream,
                        struct stream_id first, struct stream_id last, bool is_backward);
 
+/* Begins a walk to the end that never waits for a load, but orders it with this rank. */
+void stream_walk_begin_polling(struct stream_walk *walk, const struct stream *stream,
+                               struct stream_id first, enum load_rank rank);
+
 /* The next entry; false when there are no more. */
 bool stream_walk_next(struct stream_walk *walk, struct stream_entry *out);
+
+/* ---- Cold nodes. None of these functions waits for a load. ---- */
+
+struct stream_range {
+    struct stream_id first;
+    struct stream_id last;
+    uint64_t count_max; /* 0: all */
+    bool is_backward;
+};
+
+bool stream_has_cold(const struct stream *stream);
+
+/* Orders the cold nodes that a walk over the range would read first. */
+void stream_want(const struct stream *stream, const struct stream_range *range,
+                 struct value_request *request);
+
+/* Estimates the size of the entries in a range, and stops above bytes_max. It is deterministic. */
+uint64_t stream_range_bytes(const struct stream *stream, const struct stream_range *range,
+                            uint64_t bytes_max);
+
+/* The size and the base of the node that would have an ID. There is at least one node. */
+uint64_t stream_node_bytes_at(const struct stream *stream, struct stream_id id,
+                              struct stream_id *base);
 
 /* ---- Changing ---- */
 
@@ -147,9 +186,27 @@ struct stream_trim {
  * and comes before the first one left. */
 uint64_t stream_trim(struct stream *stream, const struct stream_trim *trim);
 
+/* Finds an entry of the node that a trim would cut in two, after some entries were added. */
+bool stream_find_edge(const struct stream *stream, const struct stream_trim *trim, uint64_t added,
+                      struct stream_id *out);
+
 /* Sets last_id, which is not below that of an entry, max_deleted_id and entries_added (XSETID,
  * RESTORE). Makes a stream that did not exist yet one without entries. */
 void stream_set_head(struct stream *stream, const struct stream_head *head);
+
+/* ---- For a stream in no keyspace that is rebuilt from its rows, one node at a time ---- */
+
+/* Whether a row is that of a node with entries. It does not check the entries. */
+bool stream_row_has_entries(const struct state_row *row);
+
+/* Adds the part in a row. Rows come by ascending number, and are untrusted. */
+MUST_CHECK enum result stream_add_row(struct stream *stream, const struct state_row *row);
+
+/* Begins a walk at the last node, which has entries. */
+void stream_walk_begin_last(struct stream_walk *walk, const struct stream *stream);
+
+/* Frees the entries of the last node. They still count, but must not be read any more. */
+void stream_drop_last_entries(struct stream *stream);
 
 /* For the stream's row of struct container_type (container_type.h). */
 uint64_t stream_entries_count(const struct container *container);

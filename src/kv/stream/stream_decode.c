@@ -177,14 +177,30 @@ enum result stream_parts_restore(struct container_parts *parts, uint64_t number,
                                  const struct state_row *row)
 {
     struct stream *stream = stream_of(&parts->container->head);
-    struct bytes_reader reader = bytes_reader_of(row->value);
-    if (stream_part_decode(stream, number, &reader) != RESULT_OK || bytes_left(&reader) > 0) {
+    if (stream_add_row(stream, row) != RESULT_OK) {
         return RESULT_CORRUPT;
     }
     struct stream_part *part = stream_part_last(stream, stream_part_kind(number));
     part->modified_index = row->modified_index & INT64_MAX;
     part->is_stored = true;
     return RESULT_OK;
+}
+
+bool stream_row_has_entries(const struct state_row *row)
+{
+    return row->key.size == sizeof(uint64_t) &&
+           stream_part_kind(bytes_read_u64_big_endian(row->key.bytes)) == STREAM_PART_NODE &&
+           stream_node_row_has_entries(row->value);
+}
+
+enum result stream_add_row(struct stream *stream, const struct state_row *row)
+{
+    struct bytes_reader reader = bytes_reader_of(row->value);
+    const bool is_sound = row->type == STATE_ROW_PART && row->key.size == sizeof(uint64_t) &&
+                          stream_part_decode(stream, bytes_read_u64_big_endian(row->key.bytes),
+                                             &reader) == RESULT_OK &&
+                          bytes_left(&reader) == 0;
+    return is_sound ? RESULT_OK : RESULT_CORRUPT;
 }
 
 /* ---- As a container ---- */

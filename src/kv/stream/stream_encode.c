@@ -1,4 +1,5 @@
 /* stream_encode.c -- the parts of a stream as bytes: see stream_parts.h. */
+#include "kv/stream/stream_cold.h"
 #include "kv/stream/stream_ids.h"
 #include "kv/stream/stream_node_row.h"
 #include "kv/stream/stream_parts.h"
@@ -57,6 +58,14 @@ static void put_pending(const struct id_chunk *chunk, struct buf *out)
     }
 }
 
+static void put_node(const struct stream *stream, const struct stream_node *node, struct buf *out)
+{
+    if (node->is_cold) {
+        node = stream_read_cold(stream, stream_part_place(&stream->nodes, node->part.number), NULL);
+    }
+    stream_node_encode(node, out);
+}
+
 void stream_part_encode(const struct stream *stream, const struct stream_part *part,
                         struct buf *out)
 {
@@ -71,7 +80,7 @@ void stream_part_encode(const struct stream *stream, const struct stream_part *p
         put_consumer(whole_of(part), out);
         break;
     case STREAM_PART_NODE:
-        stream_node_encode(whole_of(part), out);
+        put_node(stream, whole_of(part), out);
         break;
     case STREAM_PART_PENDING:
         put_pending(whole_of(part), out);

@@ -120,6 +120,10 @@ bool stream_pending_last(const struct stream_group *group, struct stream_pending
 uint64_t stream_pending_list_idle(const struct stream_group *group, int64_t end_ms,
                                   uint64_t count_max, struct stream_pending **out);
 
+/* As stream_pending_list_idle without a load, so it may list deleted entries of cold nodes. */
+uint64_t stream_pending_guess_idle(const struct stream_group *group, int64_t end_ms,
+                                   uint64_t count_max, struct stream_pending **out);
+
 /* Makes an entry pending as told: a new one, or one that is pending already, which changes hands if
  * it was another consumer's (delivery, XCLAIM, XAUTOCLAIM). */
 void stream_pending_put(struct stream_group *group, const struct stream_pending *pending);

@@ -12,6 +12,7 @@ struct idle_list {
     struct stream_pending *entries;
     uint32_t count;
     uint32_t capacity;
+    bool may_load;
     uint64_t count_max; /* 0: none */
     int64_t end_ms;     /* they were delivered before it; it falls when there are enough */
 };
@@ -51,27 +52,30 @@ static void add(struct idle_list *list, const struct stream_pending *pending)
 static void look_through(struct idle_list *list, const struct stream_group *group,
                          struct id_chunk *chunk)
 {
-    chunk->oldest_ms = INT64_MAX;
+    const int64_t known_ms = chunk->oldest_ms; /* Entries that are older have been deleted. */
+    int64_t oldest_ms = INT64_MAX;
     for (uint32_t i = 0; i < chunk->count; i++) {
         const struct stream_pending *pending = id_chunk_at(&group->pending, chunk, i);
         bool is_idle = pending->delivered_ms < list->end_ms;
-        if (is_idle && !stream_find(group->stream, pending->id, NULL)) {
+        if (pending->delivered_ms < known_ms ||
+            (is_idle && !(list->may_load ? stream_find(group->stream, pending->id, NULL)
+                                         : stream_may_have(group->stream, pending->id)))) {
             continue;
         }
         if (is_idle) {
             add(list, pending);
         }
-        if (pending->delivered_ms < chunk->oldest_ms) {
-            chunk->oldest_ms = pending->delivered_ms;
+        if (pending->delivered_ms < oldest_ms) {
+            oldest_ms = pending->delivered_ms;
         }
     }
+    chunk->oldest_ms = oldest_ms;
 }
 
-uint64_t stream_pending_list_idle(const struct stream_group *group, int64_t end_ms,
-                                  uint64_t count_max, struct stream_pending **out)
+static uint64_t list_idle(const struct stream_group *group, struct idle_list list,
+                          struct stream_pending **out)
 {
     const struct id_table *pending = &group->pending;
-    struct idle_list list = {.count_max = count_max, .end_ms = end_ms};
     /* What was trimmed may be pending still. */
     uint32_t first = id_table_chunk_of(pending, stream_first_id(group->stream));
     for (uint32_t i = first; i < id_table_chunks_count(pending) && group->stream->head.length > 0;
@@ -84,6 +88,19 @@ uint64_t stream_pending_list_idle(const struct stream_group *group, int64_t end_
     settle(&list);
     *out = list.entries;
     return list.count;
+}
+
+uint64_t stream_pending_list_idle(const struct stream_group *group, int64_t end_ms,
+                                  uint64_t count_max, struct stream_pending **out)
+{
+    return list_idle(
+        group, (struct idle_list){.may_load = true, .count_max = count_max, .end_ms = end_ms}, out);
+}
+
+uint64_t stream_pending_guess_idle(const struct stream_group *group, int64_t end_ms,
+                                   uint64_t count_max, struct stream_pending **out)
+{
+    return list_idle(group, (struct idle_list){.count_max = count_max, .end_ms = end_ms}, out);
 }
 
 void stream_forget_deleted(struct stream *stream)

@@ -52,6 +52,7 @@ struct stream_node {
     uint8_t tail_size;
     bool is_kept : 1;   /* stream_trim.c: all its entries are pending for some group */
     bool has_slack : 1; /* its cell has room to grow: stream_node.h */
+    bool is_cold : 1;   /* it is a stub without entries: stream_cold.h */
     uint8_t bytes[];    /* stream_node.h */
 };
 
@@ -161,8 +162,8 @@ uint32_t stream_node_of(const struct stream *stream, struct stream_id id);
 /* Frees a node with all its entries. Returns how many elements that were. */
 uint32_t stream_drop_node(struct stream *stream, uint32_t position);
 
-/* Removes some entries of a node, from that at an offset on. The node stays, but may move.
- * Returns the new offset of the entry after them. */
+/* Removes some entries of a node that is not cold, from that at an offset on. The node stays, but
+ * may move. Returns the new offset of the entry after them. */
 uint32_t stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, uint32_t count);
 
 /* ---- stream_tree.c ---- */

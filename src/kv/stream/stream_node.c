@@ -269,6 +269,7 @@ struct stream_id stream_node_last_added(const struct stream_node *node)
 bool stream_node_next(const struct stream_node *node, uint32_t *offset, struct stream_entry *out)
 {
     if (*offset == node->entries_end) {
+        ASSERT(!node->is_cold);
         return false;
     }
     const uint8_t *at = node->bytes + *offset;
@@ -333,11 +334,45 @@ bool stream_node_find(const struct stream_node *node, struct stream_id id, uint3
     return stream_node_next(node, &next_offset, out) && stream_id_compare(out->id, id) == 0;
 }
 
+/* An entry and a stub both begin with a size and an ID. */
+static struct stream_id take_first_id(const struct stream_node *node, const uint8_t **at)
+{
+    (void)stream_varint_take(at);
+    return take_id(at, node->base);
+}
+
+struct stream_id stream_node_first_id(const struct stream_node *node)
+{
+    ASSERT(node->live > 0);
+    const uint8_t *at = node->bytes + (node->is_cold ? 0 : node->entries_offset);
+    return take_first_id(node, &at);
+}
+
 struct stream_id stream_node_last_id(const struct stream_node *node)
 {
+    if (node->is_cold) {
+        const uint8_t *at = node->bytes;
+        (void)take_first_id(node, &at);
+        return take_id(&at, node->base);
+    }
     struct stream_entry entry = {.id = node->base};
     uint32_t offset = node->entries_offset;
     while (stream_node_next(node, &offset, &entry)) {
     }
     return entry.id;
+}
+
+struct stream_node *stream_node_make_stub(const struct stream_node *node)
+{
+    uint8_t bytes[5 * STREAM_VARINT_BYTES_MAX];
+    uint8_t *end = stream_varint_put(bytes, stream_node_memory(node));
+    end = put_id(end, node->base, stream_node_first_id(node));
+    end = put_id(end, node->base, stream_node_last_id(node));
+    struct stream_node header;
+    memcpy(&header, node, offsetof(struct stream_node, bytes));
+    header.entries_offset = (uint32_t)(end - bytes);
+    header.has_slack = false;
+    header.is_cold = true;
+    return stream_node_assemble(&header, slice_of(bytes, header.entries_offset),
+                                stream_node_last_added(node));
 }

@@ -108,11 +108,23 @@ bool stream_node_next(const struct stream_node *node, uint32_t *offset, struct s
 bool stream_node_find(const struct stream_node *node, struct stream_id id, uint32_t *offset,
                       struct stream_entry *out);
 
-/* The ID of the last entry that is there. */
+/* The IDs of the first and the last entry that is there. They work for stubs too. The first one
+ * needs a node with entries. */
+struct stream_id stream_node_first_id(const struct stream_node *node);
 struct stream_id stream_node_last_id(const struct stream_node *node);
 
 /* The ID of the last entry that was added, even if it is deleted. */
 struct stream_id stream_node_last_added(const struct stream_node *node);
+
+/* Returns a new stub for a node with entries (stream_cold.h). */
+struct stream_node *stream_node_make_stub(const struct stream_node *node);
+
+/* The memory of the node that a stub stands for. */
+static inline uint64_t stream_stub_node_bytes(const struct stream_node *stub)
+{
+    const uint8_t *at = stub->bytes;
+    return stream_varint_take(&at);
+}
 
 /* ---- For stream_node_row.c ---- */
 

@@ -179,3 +179,15 @@ struct stream_node *stream_node_decode(struct bytes_reader *reader)
     buf_deinit(&packed);
     return node;
 }
+
+bool stream_node_row_has_entries(struct slice bytes)
+{
+    enum { HEADER_NUMBERS = 6 };
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    for (uint32_t i = 0; i < HEADER_NUMBERS; i++) {
+        (void)bytes_get_varint(&reader);
+    }
+    reader = bytes_reader_of(bytes_get_slice(&reader));
+    skip_slices(&reader, bytes_get_varint(&reader));
+    return !reader.bad && bytes_left(&reader) > 0;
+}

@@ -20,6 +20,9 @@ void stream_node_encode(const struct stream_node *node, struct buf *out);
 /* Returns NULL if the bytes are malformed or the entries are not in order. */
 struct stream_node *stream_node_decode(struct bytes_reader *reader);
 
+/* Whether any bytes follow the shared fields. */
+bool stream_node_row_has_entries(struct slice bytes);
+
 /* Writes an entry that was just added to a node in the layout above, preceded by the shared fields
  * if it began the node. `start` comes from stream_scratch_begin for that entry. */
 struct slice stream_node_encode_entry(const struct stream_node *node,

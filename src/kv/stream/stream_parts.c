@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "kv/gone_parts.h"
+#include "kv/stream/stream_cold.h"
 
 static void stamp(struct container_parts *parts, struct stream_part *part)
 {
@@ -207,6 +208,10 @@ static void begin(struct container_parts *parts)
         part->is_stored = false;
         stamp(parts, part);
     }
+    for (uint32_t i = 0; i < stream_nodes_count(stream); i++) {
+        cold_parts_count(&parts->cold, stream_node_facts(stream_node_at(stream, i)), 1);
+    }
+    parts->cold.unsaved_bytes = cold_parts_loose_bytes(parts);
 }
 
 /* ---- The walk ---- */
@@ -225,6 +230,10 @@ static bool walk(struct container_parts *parts, struct encode_budget *budget)
         struct stream_part *part = parts->next_stream_part;
         if (container_parts_is_wanted(parts, part->modified_index)) {
             put_part(parts, part, budget->out);
+        } else if (stream_part_kind(part->number) == STREAM_PART_NODE &&
+                   part->modified_index < parts->shared->window->from_index) {
+            const uint32_t position = stream_part_place(&stream->nodes, part->number);
+            part = &stream_node_at(stream, cold_parts_skip_saved(parts, position) - 1)->part;
         }
         parts->next_stream_part = stream_part_next(stream, part);
     }
@@ -235,5 +244,6 @@ const struct parts_operations stream_parts = {.begin = begin,
                                               .begin_walk = begin_walk,
                                               .walk = walk,
                                               .restore = stream_parts_restore,
+                                              .cold = &stream_cold,
                                               .small_bytes_max = LARGE_CONTAINER_BYTES_MIN,
                                               .is_permanent = true};

@@ -6,9 +6,7 @@
 
 bool stream_node_is_rewound(const struct stream_node *node)
 {
-    struct stream_entry first;
-    uint32_t offset = node->entries_offset;
-    return stream_node_next(node, &offset, &first) && stream_id_compare(first.id, node->base) < 0;
+    return node->live > 0 && stream_id_compare(stream_node_first_id(node), node->base) < 0;
 }
 
 bool stream_is_rewound(const struct stream *stream)

@@ -2,8 +2,7 @@
  * without: see stream.h.
  */
 #include "base/assert.h"
-#include "kv/stream/stream_internal.h"
-#include "kv/stream/stream_node.h"
+#include "kv/stream/stream_cold.h"
 #include "kv/stream/stream_parts.h"
 #include "kv/stream/stream_rewound.h"
 
@@ -16,6 +15,12 @@ static bool is_trimmed(const struct stream *stream, const struct stream_node *no
                           : stream->head.length - node->live >= trim->length_max;
 }
 
+/* Whether a node has an entry below an ID. This needs no load. */
+static bool begins_below(const struct stream_node *node, struct stream_id id)
+{
+    return node->live > 0 && stream_id_compare(stream_node_first_id(node), id) < 0;
+}
+
 /* ---- Whoever refers to them ---- */
 
 /* How many entries of the first node, which stays, have to go: by ID that may be all. */
@@ -24,7 +29,10 @@ static uint32_t trimmed_of(const struct stream *stream, const struct stream_trim
     if (!trim->is_by_id) {
         return (uint32_t)(stream->head.length - trim->length_max);
     }
-    const struct stream_node *node = stream_node_at(stream, 0);
+    if (!begins_below(stream_node_at(stream, 0), trim->id_min)) {
+        return 0;
+    }
+    const struct stream_node *node = stream_read_node(stream, 0, NULL);
     struct stream_entry entry;
     uint32_t offset = node->entries_offset;
     uint32_t count = 0;
@@ -48,7 +56,8 @@ static uint64_t trim_all(struct stream *stream, const struct stream_trim *trim)
         if (!is_trimmed(stream, stream_node_at(stream, 0), trim)) {
             uint32_t count = trim->is_about ? 0 : trimmed_of(stream, trim);
             if (count > 0) {
-                (void)stream_thin_out(stream, 0, stream_node_at(stream, 0)->entries_offset, count);
+                (void)stream_thin_out(stream, 0, stream_warm_node(stream, 0)->entries_offset,
+                                      count);
             }
             removed += count;
             break;
@@ -120,16 +129,21 @@ static bool find_free(const struct stream *stream, const struct stream_node *nod
 }
 
 /* Counts those of a node, up to count_max. */
-static uint64_t count_free(const struct stream *stream, const struct stream_node *node,
+static uint64_t count_free(const struct stream *stream, uint32_t position,
                            const struct stream_trim *trim, struct stream_id end, uint64_t count_max)
 {
+    const struct stream_node *node = stream_node_at(stream, position);
     /* An exact trim of part of such a node stopped earlier versions: it has no result to keep. */
     bool misses = trim->misses_rewound && (trim->is_about || count_max >= node->live);
-    bool is_rewound = !misses && node == stream_node_at(stream, 0) && stream_node_is_rewound(node);
+    bool is_rewound = !misses && position == 0 && stream_node_is_rewound(node);
     if (stream_id_compare(stream_node_last_added(node), end) < 0 &&
         !has_pending(stream, node, is_rewound ? STREAM_ID_MIN : node->base)) {
         return node->live < count_max ? node->live : count_max;
     }
+    if (!begins_below(node, end)) {
+        return 0;
+    }
+    node = stream_read_node(stream, position, NULL);
     struct stream_entry entry;
     uint32_t offset = node->entries_offset;
     uint64_t count = 0;
@@ -153,7 +167,7 @@ static struct stream_id remove_free(struct stream *stream, uint32_t position, st
         (void)stream_drop_node(stream, position);
         return entry.id;
     }
-    uint32_t offset = node->entries_offset;
+    uint32_t offset = stream_warm_node(stream, position)->entries_offset;
     for (; count > 0; count--) {
         bool is_there = find_free(stream, stream_node_at(stream, position), end, &offset, &entry);
         ASSERT(is_there);
@@ -215,7 +229,7 @@ static uint64_t trim_free(struct stream *stream, const struct stream_trim *trim)
            (trim->is_by_id || stream->head.length > trim->length_max)) {
         struct stream_node *node = stream_node_at(stream, position);
         uint64_t wanted = trim->is_by_id ? UINT64_MAX : stream->head.length - trim->length_max;
-        uint64_t count = node->is_kept ? 0 : count_free(stream, node, trim, end, wanted);
+        uint64_t count = node->is_kept ? 0 : count_free(stream, position, trim, end, wanted);
         if (count == 0 && stream_id_compare(stream_node_last_added(node), end) >= 0) {
             break;
         }

@@ -1,9 +1,10 @@
 /* stream_undo.c -- see stream_undo.h. */
 #include "kv/stream/stream_undo.h"
 
+#include "base/pause.h"
 #include "kv/inverse_log.h"
+#include "kv/stream/stream_cold.h"
 #include "kv/stream/stream_ids.h"
-#include "kv/stream/stream_node.h"
 #include "kv/stream/stream_parts.h"
 
 #define NODE_HEADER_BYTES offsetof(struct stream_node, bytes)
@@ -16,6 +17,7 @@ enum step_kind {
     NAMED_DROPPED, /* struct named_state, name */
     NODE_CHANGED,  /* header, the bytes that were replaced */
     NODE_DROPPED,  /* header, all bytes */
+    STUB_DROPPED,  /* struct stub_home, the stub */
     CHUNK_ADDED,   /* none */
     CHUNK_CHANGED, /* a struct saved_pending for each removed record */
     CHUNK_DROPPED, /* struct chunk_link */
@@ -50,6 +52,12 @@ struct chunk_link {
     uint64_t previous_place;
 };
 
+/* Where the row of a stub is. */
+struct stub_home {
+    const struct part_cache *cache;
+    uint64_t slot;
+};
+
 /* One change is over before another begins, as for container_listen. */
 static const struct stream *logged_stream;
 static struct buf *stream_log;
@@ -58,6 +66,19 @@ static void listen_to(const struct container *container, struct buf *log)
 {
     logged_stream = container == NULL ? NULL : stream_of_const(container);
     stream_log = log;
+}
+
+struct stream_logging stream_log_suspend(void)
+{
+    const struct stream_logging logging = {logged_stream, stream_log};
+    listen_to(NULL, NULL);
+    return logging;
+}
+
+void stream_log_resume(struct stream_logging logging)
+{
+    logged_stream = logging.stream;
+    stream_log = logging.log;
 }
 
 /* ---- Logging ---- */
@@ -158,8 +179,17 @@ void stream_log_node_fields(const struct stream *stream, uint32_t position)
 
 void stream_log_node_drop(const struct stream *stream, uint32_t position)
 {
-    if (stream == logged_stream) {
-        const struct stream_node *node = stream_node_at(stream, position);
+    if (stream != logged_stream) {
+        return;
+    }
+    const struct stream_node *node = stream_node_at(stream, position);
+    if (node->is_cold) {
+        const struct container_parts *parts = stream->container.parts;
+        const struct stub_home home = {&parts->shared->cache, parts->slot};
+        log_step((struct step){.kind = STUB_DROPPED, .place = position},
+                 slice_of(&home, sizeof(home)),
+                 slice_of(node, NODE_HEADER_BYTES + node_bytes(node)));
+    } else {
         log_node(node, (struct step){.kind = NODE_DROPPED, .place = position}, node_bytes(node));
     }
 }
@@ -287,13 +317,52 @@ static struct stream_node *rebuild_node(const struct stream_node *now, uint32_t 
     return node;
 }
 
+/* A copy of the stream does not own that row, so it needs the node's entries. */
+static struct stream_node *rebuild_stub(const struct stream *stream, struct slice bytes)
+{
+    struct stub_home home;
+    memcpy(&home, bytes.bytes, sizeof(home));
+    struct stream_node *stub =
+        rebuild_node(NULL, 0, slice_of(bytes.bytes + sizeof(home), bytes.size - sizeof(home)));
+    if (stream->container.parts != NULL && stream->container.parts->slot == home.slot) {
+        return stub;
+    }
+    struct buf rows = {0};
+    struct stream_node *node = stream_decode_stub(
+        stub, part_cache_read_row(home.cache, (uint32_t)home.slot, stream_node_facts(stub), &rows));
+    ASSERT(node != NULL);
+    node->part = stub->part;
+    stream_node_free(stub);
+    buf_deinit(&rows);
+    pause_after(PAUSE_EVERY_BYTES);
+    return node;
+}
+
+static void revive_node(struct stream *stream, uint32_t position, struct stream_node *node)
+{
+    struct container_parts *parts = stream->container.parts;
+    const struct stream_part saved = node->part;
+    stream_insert_node(stream, position, node, saved.number);
+    stream_part_revive(stream, &node->part);
+    if (parts == NULL) {
+        return;
+    }
+    cold_parts_note_edit(parts, saved.number);
+    if (node->is_cold) {
+        ASSERT(node->part.is_stored);
+        node->part = saved; /* Its row is still right. */
+    } else {
+        cold_parts_note_hot(parts, stream_node_facts(node));
+    }
+}
+
 static void restore_node(struct stream *stream, const struct step *step, struct slice bytes)
 {
     struct stream_node *node = NULL;
-    if (step->kind == NODE_DROPPED) {
-        node = rebuild_node(NULL, 0, bytes);
-        stream_insert_node(stream, step->place, node, node->part.number);
-        stream_part_revive(stream, &node->part);
+    if (step->kind != NODE_CHANGED) {
+        node =
+            step->kind == STUB_DROPPED ? rebuild_stub(stream, bytes) : rebuild_node(NULL, 0, bytes);
+        revive_node(stream, step->place, node);
     } else {
         struct stream_node *now = stream_node_at(stream, step->place);
         stream_part_touch(stream, &now->part);
@@ -301,13 +370,14 @@ static void restore_node(struct stream *stream, const struct step *step, struct 
         stream->head.length += (uint64_t)node->live - now->live;
         stream->container.count += (uint64_t)node->live - now->live;
         stream->container.text_bytes += (uint64_t)node->listpack_size - now->listpack_size;
-        stream->container.bytes += stream_node_memory(node) - stream_node_memory(now);
+        stream_count_node(stream, now, -1);
+        stream_count_node(stream, node, 1);
         stream_replace_node(stream, step->place, node);
         stream_node_free(now);
     }
-    struct stream_entry first;
-    if (stream_node_next(node, &(uint32_t){node->entries_offset}, &first)) {
-        stream_forget_deleted_between(stream, first.id, stream_node_last_added(node));
+    if (node->live > 0) {
+        stream_forget_deleted_between(stream, stream_node_first_id(node),
+                                      stream_node_last_added(node));
     }
 }
 
@@ -383,6 +453,7 @@ static void apply(struct container *container, struct slice log)
             break;
         case NODE_CHANGED:
         case NODE_DROPPED:
+        case STUB_DROPPED:
             restore_node(stream, &step, bytes);
             break;
         case CHUNK_ADDED:

@@ -2,7 +2,7 @@
  *
  * Private to kv. The nodes of a stream, its chunks of pending entries and the numbers of all its
  * parts are replicated. So the steps (inverse_log.h) describe parts, not entries, and the code that
- * changes a part logs them. They hold no pointers, so they also apply to a copy of the stream.
+ * changes a part logs them. They hold no pointers into the stream, so they also apply to a copy.
  */
 #ifndef QUORUM_KV_STREAM_STREAM_UNDO_H
 #define QUORUM_KV_STREAM_STREAM_UNDO_H
@@ -17,6 +17,14 @@ struct stream_part;
 extern const struct undo_operations stream_undo;
 
 /* ---- For the stream*.c files. Each does nothing for a stream that is not logged. ---- */
+
+/* Other streams may be changed while a change waits for a load. */
+struct stream_logging {
+    const struct stream *stream;
+    struct buf *log;
+};
+struct stream_logging stream_log_suspend(void);
+void stream_log_resume(struct stream_logging logging);
 
 /* These come before the change. */
 void stream_log_head(const struct stream *stream);

@@ -92,6 +92,24 @@ bool resp_input_review_login(struct resp_conn *conn)
     return is_pending || conn->is_stranger;
 }
 
+/* While a write waits for its cold values, the disk can work on those of the next commands. */
+static void look_ahead(struct resp_conn *conn, struct slice bytes, const struct resp_limits *limits)
+{
+    enum { COMMANDS_MAX = 256 };
+    struct resp_parser *parser = resp_parser_create();
+    struct resp_command command;
+    const char *error = NULL;
+    for (uint32_t i = 0;
+         i < COMMANDS_MAX && bytes.size > 0 &&
+         resp_parse(parser, bytes, limits, &command, &error) == PARSE_DONE &&
+         (command.arguments_count == 0 ||
+          session_look_ahead(conn->session, command.arguments, command.arguments_count));
+         i++) {
+        bytes = slice_of(bytes.bytes + command.consumed, bytes.size - command.consumed);
+    }
+    resp_parser_destroy(parser);
+}
+
 /* Executes the whole commands at the front of bytes; answers how many bytes they were. */
 static size_t execute(struct resp_conn *conn, struct slice bytes)
 {
@@ -119,6 +137,11 @@ static size_t execute(struct resp_conn *conn, struct slice bytes)
             break;
         }
         if (!execute_command(conn, &command, *at != '*')) {
+            if (session_wants_look_ahead(conn->session)) {
+                look_ahead(conn,
+                           slice_of(at + command.consumed, bytes.size - done - command.consumed),
+                           &limits);
+            }
             break;
         }
         done += command.consumed;

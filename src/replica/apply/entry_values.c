@@ -14,24 +14,24 @@
 /* One look at some commands. It ends when no load is free, or when enough was ordered. */
 struct look {
     struct replica *replica;
-    enum load_rank rank;
+    struct value_request request;
     bool skips_reads;    /* only another node has a client for their replies */
     uint32_t skip_count; /* commands that an earlier look has dealt with */
     uint32_t count;
     uint64_t counted_max; /* of loads.counted; 0: there is no limit */
     uint64_t arguments;
-    uint64_t bytes;
-    enum wanted worst;
 };
 
 static bool is_over(const struct look *look)
 {
-    if (look->rank == LOAD_COUNT_ONLY) {
-        return look->counted_max != 0 && (look->replica->loads->counted >= look->counted_max ||
-                                          look->bytes >= loads_bytes_max(look->replica) / 2);
+    if (look->request.rank == LOAD_COUNT_ONLY) {
+        return look->counted_max != 0 &&
+               (look->replica->loads->counted >= look->counted_max ||
+                look->request.bytes >= loads_bytes_max(look->replica) / 2);
     }
-    return look->worst == WANTED_LATER ||
-           (look->rank != LOAD_FOR_READ && look->bytes >= loads_bytes_max(look->replica));
+    return look->request.worst == WANTED_LATER ||
+           (look->request.rank != LOAD_FOR_READ &&
+            look->request.bytes >= loads_bytes_max(look->replica));
 }
 
 static void want_command(struct look *look, const struct command_arguments *arguments)
@@ -49,11 +49,10 @@ static void want_command(struct look *look, const struct command_arguments *argu
                                                 .database = arguments->database,
                                                 .arguments = arguments->slices,
                                                 .arguments_count = arguments->count};
-        const enum wanted wanted = command_want_values(&context, look->rank, &look->bytes);
+        command_want_values(&context, &look->request);
         look->arguments += arguments->count;
-        look->worst = wanted > look->worst ? wanted : look->worst;
     }
-    look->count += look->worst != WANTED_LATER;
+    look->count += look->request.worst != WANTED_LATER;
 }
 
 /* A call may hold transactions, and nothing nests more deeply. Returns the bytes parsed. */
@@ -86,13 +85,14 @@ static size_t want_call(struct look *look, const struct call *call)
     struct bytes_reader keys = bytes_reader_of(call->keys);
     const size_t size = want_commands(look, call->commands, 1);
     for (struct call_key key; (call->flags & CALL_LENDS_KEYS) != 0 &&
-                              look->bytes <= LEND_BYTES_MAX && call_key_next(&keys, &key);) {
+                              look->request.bytes <= LEND_BYTES_MAX &&
+                              call_key_next(&keys, &key);) {
         const struct item *item =
             key.is_overwritten ? NULL : keyspace_peek_stored(keyspace, key.database, key.name);
-        const enum wanted wanted = keyspace_want(keyspace, key.database, item, look->rank);
+        const enum wanted wanted = keyspace_want(keyspace, key.database, item, look->request.rank);
         look->arguments += 2; /* as for a GET */
-        look->bytes += wanted == WANTED_COMES ? keyspace_item_loadable_bytes(item) : 0;
-        look->worst = wanted > look->worst ? wanted : look->worst;
+        value_request_note(&look->request, wanted,
+                           wanted == WANTED_COMES ? keyspace_item_loadable_bytes(item) : 0);
     }
     return size;
 }
@@ -101,7 +101,7 @@ struct call_values entry_values_count(struct replica *replica, const struct call
                                       uint64_t count_max)
 {
     struct look look = {.replica = replica,
-                        .rank = LOAD_COUNT_ONLY,
+                        .request.rank = LOAD_COUNT_ONLY,
                         .counted_max = (call->flags & CALL_MAY_STOP) != 0 ? count_max : 0};
     replica->loads->counted = 0;
     const size_t size =
@@ -111,7 +111,7 @@ struct call_values entry_values_count(struct replica *replica, const struct call
 
 void entry_values_prefetch(struct replica *replica, const struct call *call, enum load_rank rank)
 {
-    (void)want_call(&(struct look){.replica = replica, .rank = rank}, call);
+    (void)want_call(&(struct look){.replica = replica, .request.rank = rank}, call);
 }
 
 bool entry_values_await(struct replica *replica, const struct call *call, bool is_lone,
@@ -120,10 +120,11 @@ bool entry_values_await(struct replica *replica, const struct call *call, bool i
     if (!keyspace_has_stubs(replica->keyspace)) {
         return false;
     }
-    struct look look = {.replica = replica, .rank = loads_begin_look(replica, wait, is_lone)};
+    struct look look = {.replica = replica,
+                        .request.rank = loads_begin_look(replica, wait, is_lone)};
     (void)want_call(&look, call);
-    loads_end_look(replica, wait, is_lone);
-    return look.worst != WANTED_IS_THERE && wait->orders <= look.arguments;
+    loads_end_look(replica, wait, is_lone, &look.request);
+    return look.request.worst != WANTED_IS_THERE && wait->orders <= look.arguments;
 }
 
 static void want_entry(struct look *look, const struct raft_entry *entry)
@@ -164,14 +165,13 @@ void entry_values_order(struct replica *replica)
     while (values->done_index < replica->status.last_index &&
            values->ahead_bytes < loads_bytes_max(replica)) {
         struct look look = {.replica = replica,
-                            .rank = LOAD_FOR_LOG,
-                            .skip_count = values->done_count,
-                            .bytes = values->ahead_bytes};
+                            .request = {.rank = LOAD_FOR_LOG, .bytes = values->ahead_bytes},
+                            .skip_count = values->done_count};
         replica->loads->entry_index = values->done_index + 1;
         want_entry(&look, raft_entry_at(replica->raft, values->done_index + 1));
         replica->loads->entry_index = 0;
-        values->ahead_bytes = look.bytes;
-        if (look.worst == WANTED_LATER && look.bytes < loads_bytes_max(replica)) {
+        values->ahead_bytes = look.request.bytes;
+        if (look.request.worst == WANTED_LATER && look.request.bytes < loads_bytes_max(replica)) {
             values->done_count = look.count;
             return;
         }

@@ -24,6 +24,7 @@ struct tally {
     struct buf unpacked;   /* pointers to the items that may leave their packs, with repeats */
     uint64_t read_bytes;   /* the most that one read uses */
     uint64_t source_bytes; /* the most that one write uses without changing it */
+    uint64_t node_bytes;   /* of the streams from which entries are deleted */
     bool may_amplify;
     bool may_unpack;
     bool moves_keys;
@@ -103,6 +104,7 @@ static void add_command(struct tally *tally, const struct command_arguments *arg
     for (; context.database < LIMIT_DATABASES; context.database++) {
         if (tally->may_have_swapped || context.database == arguments->database) {
             *most = max_u64(*most, command_weigh_values(&context, &tally->changed));
+            tally->node_bytes += command_weigh_deletions(&context);
         }
     }
 }
@@ -179,7 +181,8 @@ struct exec_values exec_values_weigh(const struct replica *replica, struct slice
         .is_whole = has_maxdata,
         .may_amplify = has_maxdata && tally.may_amplify,
         .uses_other_keys = tally.uses_other_keys,
-        .changed_bytes = weigh_items(tally.keyspace, &tally.changed, keyspace_item_weight)};
+        .changed_bytes =
+            tally.node_bytes + weigh_items(tally.keyspace, &tally.changed, keyspace_item_weight)};
     const bool unpacks_much = has_maxdata && may_unpack_too_much(replica, &tally);
     buf_deinit(&tally.unpacked);
     buf_deinit(&tally.changed);

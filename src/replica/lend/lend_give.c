@@ -112,7 +112,8 @@ static void want_values(const struct lend_source *source, const struct lent_keys
         const struct lent_key *key = table->keys[i];
         const struct item *item =
             key->is_stub ? NULL : keyspace_peek(source->keyspace, key->database, key->name);
-        if (keyspace_want(source->keyspace, key->database, item, LOAD_FOR_LOG) == WANTED_COMES) {
+        if (keyspace_want_whole(source->keyspace, key->database, item, LOAD_FOR_LOG) ==
+            WANTED_COMES) {
             bytes += keyspace_item_loadable_bytes(item);
         }
     }

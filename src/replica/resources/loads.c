@@ -49,7 +49,10 @@ struct load {
 
 static struct load **bucket_of(struct replica *replica, const struct row_name *name)
 {
-    return &replica->loads->by_hash[hash_bytes(replica->hash_seed, name->key) % LOADS_MAX];
+    return &replica->loads
+                ->by_hash[hash_bytes(replica->hash_seed + name->parts_slot + name->first_part,
+                                     name->key) %
+                          LOADS_MAX];
 }
 
 uint64_t loads_bytes_max(const struct replica *replica)
@@ -149,6 +152,10 @@ static bool order(void *context, const struct row_name *name, uint64_t bytes, en
     if (rank == LOAD_COUNT_ONLY) {
         loads->counted++;
         return true;
+    }
+    /* A short command may need many values, such as those of a range or a pattern. */
+    if (rank == LOAD_FOR_LONE_READ && ++loads->lone_count > LOADS_LONE_MAX) {
+        rank = LOAD_FOR_READ;
     }
     struct load *load = *bucket_of(replica, name);
     while (load != NULL && !row_name_equals(&load->name, name)) {
@@ -274,7 +281,8 @@ enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait,
 {
     struct loads *loads = replica->loads;
     loads->awaited = NULL;
-    wait->orders -= loads->orders;
+    loads->look_orders = loads->orders;
+    loads->lone_count = 0;
     if (wait->passes_queue) {
         return LOAD_FOR_CLIENT;
     }
@@ -283,10 +291,12 @@ enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait,
                                               : LOAD_AHEAD;
 }
 
-void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone)
+void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone,
+                    const struct value_request *request)
 {
     const struct loads *loads = replica->loads;
-    wait->orders += loads->orders;
+    const uint64_t orders = loads->orders - loads->look_orders;
+    wait->orders += minus_u64(orders, request->indirect) + (orders > 0 && request->indirect > 0);
     wait->passes_queue |= !is_lone && loads->awaited != NULL && loads->awaited->ticket != 0;
 }
 
@@ -342,12 +352,12 @@ static void wait_a_turn(void *context)
 }
 
 /* If the process ends here, the disk is to blame, and not the running command. */
-static void read_now(void *context, const struct row_name *name, bool is_for_digest,
+static void read_now(void *context, const struct row_name *name, bool is_unavoidable,
                      struct buf *out)
 {
     struct replica *replica = context;
     replica->loads->blocking_reads +=
-        !is_for_digest && replica->has_started && !replica->work->is_ending;
+        !is_unavoidable && replica->has_started && !replica->work->is_ending;
     quarantine_note_pause(replica->quarantine, true);
     replica->host.read_row(replica->host.context, name, out);
     quarantine_note_pause(replica->quarantine, !replica_can_pause(replica));

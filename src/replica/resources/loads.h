@@ -21,9 +21,6 @@ struct replica;
 
 enum { LOADS_MAX = 1024, LOADS_LONE_MAX = 4 /* the cold values of a small read */ };
 
-/* A rank that loads nothing, and only increments loads.counted. */
-#define LOAD_COUNT_ONLY LOAD_RANKS
-
 struct loads {
     struct loader loader;
     struct load *by_number[LOADS_MAX];
@@ -40,8 +37,10 @@ struct loads {
     uint32_t window; /* how many loads from the queue the host may have */
     uint32_t queued_count;
     uint64_t queued_bytes;
-    struct load *awaited; /* the load that should arrive last, since loads_begin_look */
-    uint64_t counted;
+    struct load *awaited;   /* the load that should arrive last, since loads_begin_look */
+    uint64_t look_orders;   /* the value of orders at loads_begin_look */
+    uint32_t lone_count;    /* of the orders since then with LOAD_FOR_LONE_READ */
+    uint64_t counted;       /* orders with LOAD_COUNT_ONLY */
     uint64_t oldest_us;     /* when the oldest load in flight became the oldest */
     uint64_t arrival_us;    /* the last turn in which a row arrived */
     uint64_t arrival_turns; /* the number of such turns */
@@ -57,7 +56,7 @@ const struct loads *loads_of(const struct replica *replica);
 
 /* A read that waits for values. Zeroed memory has not looked for them yet. */
 struct load_wait {
-    uint64_t orders;   /* loads that it has caused */
+    uint64_t orders;   /* loads that it has caused; the indirect ones of a look count as one */
     bool passes_queue; /* it has had its turn, or it holds locks */
     struct list link;  /* among the waits of a load */
     void (*wake)(struct replica *replica, struct load_wait *wait); /* NULL: it is not parked */
@@ -69,7 +68,8 @@ bool loads_is_small(const struct command *command, uint32_t arguments_count);
 uint64_t loads_room(const struct replica *replica);
 /* Between these two calls, a read that could run orders its values with the returned rank. */
 enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait, bool is_lone);
-void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone);
+void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone,
+                    const struct value_request *request);
 
 /* Parks a read that lacks values. Call it directly after loads_end_look. wake is called once, when
  * the read should check its values again, and must only schedule that check. Returns false if no

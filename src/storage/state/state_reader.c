@@ -143,11 +143,17 @@ static void keep_before(struct bytes_reader *older, const struct state_row *row,
 
 /* Applies the file's rows of a slot to those of the older files. On success it returns
  * RESULT_NOT_FOUND, so that the caller goes on to the next file. */
-static enum result merge_parts(struct state_cursor *cursor, uint32_t slot, struct buf *rows)
+static enum result merge_parts(struct state_cursor *cursor, const struct row_name *name,
+                               struct buf *rows)
 {
-    const uint64_t highest = UINT64_MAX;
-    enum result result =
-        state_cursor_find(cursor, slot, slice_of(NULL, 0), slice_of(&highest, sizeof(highest)));
+    const bool is_all = name->last_part == 0;
+    uint8_t first[sizeof(uint64_t)];
+    uint8_t last[sizeof(uint64_t)];
+    bytes_set_u64_big_endian(first, name->first_part);
+    bytes_set_u64_big_endian(last, is_all ? UINT64_MAX : name->last_part);
+    enum result result = state_cursor_find(
+        cursor, name->parts_slot, is_all ? slice_of(NULL, 0) : slice_of(first, sizeof(first)),
+        slice_of(last, sizeof(last)));
     if (result != RESULT_OK) {
         return result;
     }
@@ -182,8 +188,8 @@ enum result state_reader_read_in(struct state_reader *reader, uint64_t serial,
     struct state_cursor *cursor = &connection->cursor;
     if (result == RESULT_OK) {
         direct_vfs_begin_reads(&connection->db.file);
-        result = name->parts_slot == 0 ? read_value(cursor, name, out)
-                                       : merge_parts(cursor, name->parts_slot, out);
+        result =
+            name->parts_slot == 0 ? read_value(cursor, name, out) : merge_parts(cursor, name, out);
         direct_vfs_end_reads(&connection->db.file);
     }
     if (result == RESULT_OK || result == RESULT_NOT_FOUND) {
@@ -206,6 +212,17 @@ static uint32_t find_first(const struct state_files *files, uint64_t modified_in
     return first;
 }
 
+/* A cold part is never written again, so the files after its snapshot do not have it. */
+static uint32_t find_end(const struct state_files *files, const struct row_name *name)
+{
+    for (uint32_t i = 0; i < files->count && name->last_part != 0; i++) {
+        if (files->parts[i].index >= name->parts_index) {
+            return i + 1;
+        }
+    }
+    return files->count;
+}
+
 enum result state_reader_read(struct state_reader *reader, const struct row_name *name,
                               struct buf *out)
 {
@@ -214,7 +231,7 @@ enum result state_reader_read(struct state_reader *reader, const struct row_name
     buf_clear(out);
     (void)pthread_rwlock_rdlock(&reader->lock);
     for (uint32_t i = find_first(files, name->modified_index);
-         i < files->count && result == RESULT_NOT_FOUND; i++) {
+         i < find_end(files, name) && result == RESULT_NOT_FOUND; i++) {
         const struct state_part *part = &files->parts[i];
         char path[PATH_MAX];
         state_files_path(files, part, path);

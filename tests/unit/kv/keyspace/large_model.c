@@ -4,9 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "kv/block/blocks.h"
 #include "kv/container_parts.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_journal.h"
 #include "kv/stream/stream_group.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -248,6 +250,90 @@ void large_step(struct keyspace *keyspace, struct prng *prng, bool is_in_blocks)
             keyspace_copy(keyspace, database, key, to_database, other);
         }
     }
+    model_compact(keyspace, 100);
+}
+
+/* ---- Streams with tiny nodes ---- */
+
+static struct stream_id draw_id(const struct stream *stream, struct prng *prng)
+{
+    const uint64_t first = stream_first_id(stream).ms;
+    return (struct stream_id){first + prng_below(prng, stream_head(stream)->last_id.ms - first + 2),
+                              0};
+}
+
+/* Returns a hash of some entries. */
+static uint64_t read_range(const struct stream *stream, struct prng *prng)
+{
+    const struct stream_id first = draw_id(stream, prng);
+    const struct stream_id last = draw_id(stream, prng);
+    uint64_t hash = hash_mix(stream_top_id(stream).ms, stream_find(stream, first, NULL));
+    struct stream_walk walk;
+    struct stream_entry entry;
+    struct slice texts[2];
+    stream_walk_begin(&walk, stream, first, last, prng_below(prng, 2) == 0);
+    while (stream_walk_next(&walk, &entry) && stream_entry_next(&entry, &texts[0], &texts[1])) {
+        hash = hash_bytes(hash + entry.id.ms, texts[1]);
+    }
+    return hash;
+}
+
+static void change_tiny_nodes(struct stream *stream, struct prng *prng, bool churns)
+{
+    static const struct container_limits limits = {.stream_entries_max = 3};
+    const uint64_t what = prng_below(prng, 1000);
+    const uint64_t length = stream_head(stream)->length;
+    struct stream_trim trim = {.references = (enum stream_references)(what % 3),
+                               .is_by_id = what % 2 == 0,
+                               .is_about = what % 5 == 0,
+                               .length_max = churns ? 2 : length - prng_below(prng, length / 4 + 1),
+                               .id_min = draw_id(stream, prng)};
+    if (what < 700) {
+        /* Entries depend on earlier ones, so that the state hash shows a wrong read. */
+        const uint64_t hash = what < 30 ? read_range(stream, prng) : prng_next(prng);
+        const struct slice texts[] = {SLICE_LITERAL("field"), slice_of(&hash, sizeof(hash))};
+        stream_append(stream, (struct stream_id){stream_head(stream)->last_id.ms + 1, 0}, texts, 1,
+                      &limits);
+    } else if (what < 760) {
+        (void)stream_delete(stream, what < 740 ? trim.id_min : stream_top_id(stream));
+    } else if (what < (churns ? 900 : 766)) {
+        (void)stream_trim(stream, &trim);
+    } else {
+        change_group(stream, prng, SLICE_LITERAL("group"));
+    }
+}
+
+static void change_some_nodes(struct keyspace *keyspace, struct prng *prng, uint32_t depth)
+{
+    char name[16];
+    const struct slice key = key_name(prng_below(prng, 3), name);
+    const uint64_t what = prng_below(prng, 200);
+    struct journal_mark mark;
+    if (what < 60 && depth < 2) {
+        keyspace_journal_begin(keyspace, &mark);
+        for (uint64_t i = prng_below(prng, 4); i > 0; i--) {
+            change_some_nodes(keyspace, prng, depth + 1);
+        }
+        (what < 15 ? keyspace_journal_keep : keyspace_journal_undo)(keyspace, &mark);
+    } else if (what == 60) {
+        (void)keyspace_delete(keyspace, 0, key);
+    } else {
+        /* With many changes that keep a stream short, the journal replaces its log by a copy. */
+        const bool churns = depth > 0 && what < 75;
+        struct keyspace_change change;
+        (void)keyspace_lookup_write(keyspace, 0, key);
+        struct stream *stream =
+            stream_of(keyspace_change_begin(&change, keyspace, 0, key, VALUE_TYPE_STREAM));
+        for (uint64_t i = prng_below(prng, churns ? 1000 : 30); i > 0; i--) {
+            change_tiny_nodes(stream, prng, churns);
+        }
+        (void)keyspace_change_end(&change);
+    }
+}
+
+void large_stream_step(struct keyspace *keyspace, struct prng *prng)
+{
+    change_some_nodes(keyspace, prng, 0);
     model_compact(keyspace, 100);
 }
 

@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "kv/keyspace/keyspace_cold.h"
+#include "lib/row_names.h"
 
 struct stored_row {
     struct stored_row *next;
@@ -147,8 +148,7 @@ void snapshot_store_read(const struct snapshot_store *store, const struct row_na
     const struct state_row **rows = sort_rows(store);
     for (uint64_t i = 0, count = snapshot_store_count(store); i < count; i++) {
         const struct state_row *row = rows[i];
-        if (name->parts_slot != 0 && name->parts_slot == row->slot &&
-            row->modified_index >= name->modified_index) {
+        if (name->parts_slot != 0 && row_name_has_part(name, *row)) {
             state_row_encode(row, out);
         } else if (name->parts_slot == 0 && name->slot == row->slot &&
                    name->modified_index == row->modified_index &&

@@ -46,6 +46,7 @@ struct run {
     uint64_t large; /* keys with parts, when a snapshot began */
     struct loader loader;
     uint64_t parts_reads;
+    uint64_t node_reads;
 };
 
 static bool never(void *context)
@@ -54,11 +55,22 @@ static bool never(void *context)
     return false;
 }
 
-static void read_stored(void *context, const struct row_name *name, bool is_for_digest,
+static bool refuse_order(void *context, const struct row_name *name, uint64_t bytes,
+                         enum load_rank rank)
+{
+    (void)context;
+    (void)name;
+    (void)bytes;
+    (void)rank;
+    return false;
+}
+
+static void read_stored(void *context, const struct row_name *name, bool is_unavoidable,
                         struct buf *out)
 {
     struct run *run = context;
-    run->parts_reads += name->parts_slot != 0 && !is_for_digest;
+    run->parts_reads += name->parts_slot != 0 && name->last_part == 0 && !is_unavoidable;
+    run->node_reads += name->last_part != 0 && !is_unavoidable;
     snapshot_store_read(&run->store, name, out);
 }
 
@@ -164,6 +176,14 @@ static void change_blocks(struct keyspace *keyspace, struct prng *prng, uint64_t
     pass_time_or_flush(keyspace, prng);
 }
 
+static void change_streams(struct keyspace *keyspace, struct prng *prng, uint64_t index, bool grows)
+{
+    (void)grows;
+    keyspace_set_applied_index(keyspace, index);
+    large_stream_step(keyspace, prng);
+    pass_time_or_flush(keyspace, prng);
+}
+
 static void change_both(struct run *run)
 {
     run->index++;
@@ -171,6 +191,9 @@ static void change_both(struct run *run)
         run->grows = !run->grows;
     }
     if (run->store.loads_cold && prng_below(&run->chance, 3) == 0) {
+        if (run->change == change_streams) {
+            keyspace_drop_small_values(run->tested);
+        }
         keyspace_limit_values(run->tested, 0, 0);
         for (int i = 0; i < 50 && keyspace_drop_some(run->tested); i++) {
         }
@@ -280,19 +303,37 @@ static void take_snapshots(struct run *run)
     }
 }
 
+/* The counts return to 0 only if every change has kept them right. */
+static void delete_streams(struct run *run)
+{
+    static const char *const keys[] = {"large:0", "large:1", "large:2"};
+    keyspace_set_applied_index(run->tested, ++run->index);
+    for (uint32_t i = 0; i < 3 * MODEL_DATABASES; i++) {
+        (void)keyspace_delete(run->tested, i / 3, slice_of_string(keys[i % 3]));
+    }
+    const struct cold_figures figures = keyspace_cold_figures(run->tested);
+    run->wrong += (figures.loose_bytes | figures.cold_bytes | figures.cold_parts) != 0;
+}
+
 static void run_seed(struct run *run, uint64_t seed)
 {
     prng_init(&run->chance, seed);
     prng_init(&run->changes, seed + 1000);
     run->tested = keyspace_create(seed);
     run->reference = keyspace_create(seed + 1);
-    run->loader = (struct loader){
-        .context = run, .can_wait = never, .is_suspended = never, .read = read_stored};
+    run->loader = (struct loader){.context = run,
+                                  .order = refuse_order,
+                                  .can_wait = never,
+                                  .is_suspended = never,
+                                  .read = read_stored};
     keyspace_set_loader(run->tested, &run->loader);
     run->grows = true;
     for (int i = 0; i < (int)run->rounds; i++) {
         change_both(run);
         take_snapshots(run);
+    }
+    if (run->change == change_streams) {
+        delete_streams(run);
     }
     keyspace_destroy(run->tested); /* often in the middle of a snapshot */
     keyspace_destroy(run->reference);
@@ -317,6 +358,7 @@ static struct run run_seeds(change_keyspace *change_one, uint32_t rounds, bool i
         sum.restarts += run->restarts;
         sum.large += run->large;
         sum.parts_reads += run->parts_reads;
+        sum.node_reads += run->node_reads;
         snapshot_store_deinit(&run->store);
         mem_free(run);
     }
@@ -362,5 +404,12 @@ UNIT_TEST_LARGE(snapshot_random, large_containers_are_dropped_and_loaded_between
 {
     const struct run sum = run_seeds(change_large, LARGE_ROUNDS, true);
     CU_ASSERT(sum.parts_reads > 100);
+    CU_ASSERT(sum.restarts > 5);
+}
+
+UNIT_TEST(snapshot_random, the_nodes_of_streams_are_dropped_read_and_revived)
+{
+    const struct run sum = run_seeds(change_streams, LARGE_ROUNDS, true);
+    CU_ASSERT(sum.node_reads > 1000);
     CU_ASSERT(sum.restarts > 5);
 }

@@ -75,7 +75,7 @@ static enum result verify(void)
 static bool reads(struct state_reader *reader, uint32_t number, size_t size, uint64_t index)
 {
     const struct state_row row = row_of(number, size, index);
-    const struct row_name name = {row.slot, row.type, index, row.key, 0, 0};
+    const struct row_name name = {row.slot, row.type, index, row.key, 0, 0, 0, 0};
     struct buf value = {0};
     const bool is_same = state_reader_read(reader, &name, &value) == RESULT_OK &&
                          slice_equals(buf_slice(&value), row.value);

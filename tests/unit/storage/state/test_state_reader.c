@@ -21,7 +21,7 @@ static uint64_t last_change(uint32_t key, uint64_t saves)
 static struct row_name name_of(uint32_t key, uint64_t index, char text[TEXT_BYTES])
 {
     (void)snprintf(text, TEXT_BYTES, "key-%u", key);
-    return (struct row_name){1, STATE_ROW_STRING, index, slice_of_string(text), 0, 0};
+    return (struct row_name){1, STATE_ROW_STRING, index, slice_of_string(text), 0, 0, 0, 0};
 }
 
 static void save(uint64_t index)
@@ -89,7 +89,7 @@ UNIT_TEST(state_reader, another_version_of_a_row_is_not_taken_for_it)
     save(2);
     const struct row_name absent[] = {name_of(3, 2, text),
                                       name_of(3, 3, text),
-                                      {2, STATE_ROW_STRING, 1, SLICE_LITERAL("key-3"), 0, 0}};
+                                      {2, STATE_ROW_STRING, 1, SLICE_LITERAL("key-3"), 0, 0, 0, 0}};
     for (size_t i = 0; i < sizeof(absent) / sizeof(absent[0]); i++) {
         CU_ASSERT_EQUAL(state_store_read_row(fixture.store, &absent[i], &value), RESULT_NOT_FOUND);
     }
@@ -115,8 +115,14 @@ static void add_part(enum state_row_type type, char number, const char *value, u
 
 static void expect_parts(uint64_t oldest_index, const char *expected)
 {
-    const struct row_name name = {
-        1, STATE_ROW_LARGE_LIST, oldest_index, SLICE_LITERAL("list"), STATE_ROW_PARTS_SLOT_MIN, 0};
+    const struct row_name name = {1,
+                                  STATE_ROW_LARGE_LIST,
+                                  oldest_index,
+                                  SLICE_LITERAL("list"),
+                                  STATE_ROW_PARTS_SLOT_MIN,
+                                  0,
+                                  0,
+                                  0};
     struct buf rows = {0};
     struct buf values = {0};
     CU_ASSERT_EQUAL(state_store_read_row(fixture.store, &name, &rows), RESULT_OK);
