@@ -40,7 +40,8 @@ enum wanted { WANTED_IS_THERE, WANTED_COMES, WANTED_LATER /* no load was free fo
 struct value_request {
     enum load_rank rank;
     enum wanted worst;
-    uint64_t bytes;    /* of the values that are coming */
+    uint64_t bytes;       /* of the values that are coming */
+    uint64_t parts_bytes; /* of the cold parts that it has named, whether or not they have come */
     uint64_t indirect; /* the loads among those that no argument names, such as parts of a value */
 };
 

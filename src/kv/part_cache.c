@@ -311,7 +311,9 @@ void part_cache_want(struct container_parts *parts, uint32_t first, uint32_t end
                 (void)add_run(parts, &name, bytes, first, next);
             }
         }
-        first = next;
+        for (; first < next; first++) {
+            request->parts_bytes += part.is_cold ? facts_of(parts, first).bytes : 0;
+        }
     }
 }
 

@@ -114,7 +114,7 @@ def test_each_line_of_the_list_of_pinned_data_holds_at_its_boundary(new_cluster)
         ([("XADD", "k", "*", *PAIRS)], 0),
     ]
     # The sizes of a stream's entries, each of which fills a node, and how many nodes leave memory.
-    streams = [([3900] * 2, 0), ([4200] * 2, 1), ([4 * MB - 200, 5000, 5000], 2), ([4 * MB, 5000, 5000], 1)]
+    streams = [([4200] * 2, 1), ([4 * MB - 200, 5000, 5000], 2), ([4 * MB, 5000, 5000], 1)]
     with node.client() as client:
         for number, (commands, cold) in enumerate(cases):
             client.ask("FLUSHALL")
@@ -126,6 +126,10 @@ def test_each_line_of_the_list_of_pinned_data_holds_at_its_boundary(new_cluster)
             client.pipeline([("FLUSHALL",), *(("XADD", "k", "*", "f", "v" * size) for size in sizes), ("SAVE",)])
             eventually(f"a stream of {sizes} has {cold} cold nodes", lambda cold=cold:
                        figure(node, "hot_value_memory") == 0 and figure(node, "cold_stream_nodes") == cold)
+    node.restart("--debug-value-memory=0")  # That option also lets smaller streams leave memory.
+    for size, may_leave in (3800, False), (4200, True):
+        node.client().pipeline([("FLUSHALL",), *[("XADD", "k", "*", "f", "v" * size)] * 2])
+        assert (figure(node, "hot_value_memory") > 0) == may_leave
 
 
 @pytest.mark.one_topology(1, "the limit is that of one shard")

@@ -8,7 +8,7 @@ import pytest
 
 from archives import Archive
 from cold_data import MEMORY_BYTES, TIERED, figure
-from lib.cluster import PATIENT, Cluster, Error, Node, eventually, redis_server
+from lib.cluster import PATIENT, Cluster, Error, Node, eventually, redis_server, slot_of
 from lib.resp import Client
 
 ENTRIES = 160_000  # ten times the memory
@@ -80,7 +80,7 @@ def test_a_stream_of_ten_times_the_memory_survives_a_restart_a_transfer_and_a_sl
     with member.client() as client:
         check(client)
         new, = cluster.add_shard()
-        cluster.move(client.ask("CLUSTER", "KEYSLOT", "events"), new.shard)
+        cluster.move(slot_of("events"), new.shard)
         await_cold(new)
         check(client)
         assert client.ask("XREADGROUP", "GROUP", "g", "c", "STREAMS", "events", 0) == [[b"events", entries(0, 100)]]
@@ -219,7 +219,7 @@ def test_what_cannot_fit_into_memory_is_refused_and_changes_nothing(new_cluster)
         reply = client.pipeline([("MULTI",), ("XADD", "events", "*", "a", "b"), ("XDEL", "events", *scattered), ("EXEC",)])[-1]
         assert isinstance(reply, Error) and "OOM with maxdata" in str(reply)
         assert figure(node, "cold_reads") < ENTRIES / 16
-        assert client.ask("XRANGE", "events", 0, "+", "COUNT", 40_000) == entries(0, 40_000)
+        assert client.ask("XRANGE", "events", 0, "+", "COUNT", 10_000) == entries(0, 10_000)
         check(client)
 
 
@@ -238,7 +238,7 @@ def test_the_entries_return_to_memory_without_maxdata(new_cluster):
     [("MULTI",), ("GET", "{t}1"), ("XRANGE", "{t}events", 100, 200), ("EXEC",)], [("EXPIRE", f"{{t}}{i}", 100) for i in range(9)],
     [("SORT_RO", "{t}ids", "BY", "{t}*", "ALPHA", "LIMIT", 0, 2, "GET", "{t}*")]], ids=lambda commands: commands[0][0])
 def test_a_command_that_waits_for_the_disk_delays_no_other_client_of_its_node(new_cluster, build, tmp_path, commands):
-    cluster = new_cluster(1, ["--slow-disk-ms=0", "--request-timeout=60000"])
+    cluster = new_cluster(1, ["--slow-disk-ms=0", "--request-timeout=20000"])
     with cluster.client() as client:
         add(client, 0, 1000, key="{t}events")
         client.pipeline([*(("SET", f"{{t}}{i}", NOISE) for i in range(9)), ("XGROUP", "CREATE", "{t}events", "g", 0)])

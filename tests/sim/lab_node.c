@@ -176,7 +176,7 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
         start.options.budgets.data_bytes_max = MAXDATA_BYTES;
     }
     if (lab_rows_favour_streams(lab->options.seed)) {
-        start.options.limits.stream_entries_max = 2 + lab->options.seed % 3;
+        start.options.limits.stream_entries_max = 1 + lab->options.seed % 3;
     }
     uint64_t name[2] = {prng_next(&lab->prng), node->number};
     memcpy(start.new_cluster_id, name, sizeof(start.new_cluster_id));

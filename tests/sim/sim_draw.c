@@ -468,7 +468,9 @@ void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
 {
     buf_clear(&out->text);
     out->count = 0;
-    if (below(draw, RARE_ONE_IN) == 0) {
+    if (draw->favours_streams && below(draw, 3) == 0) {
+        sim_draw_words(draw, "XADD $q " STREAM_TIME "-* $m $v", out);
+    } else if (below(draw, RARE_ONE_IN) == 0) {
         size_t count = sizeof(rare_templates) / sizeof(rare_templates[0]);
         sim_draw_words(draw, rare_templates[below(draw, count)], out);
     } else if (knowledge >= SIM_KNOWS_SKETCHES && below(draw, MODULE_ONE_IN) == 0) {

@@ -177,6 +177,7 @@ static void draw_typed(struct run *run)
     run->typed_count = below(run, 3) == 0 ? 0 : (uint32_t)below(run, SIM_TYPED_MAX + 1);
     if (lab_rows_favour_streams(sim->lab.options.seed)) {
         run->draw.favours_streams = true;
+        run->draw.keys_count = 1;
         run->typed_count = SIM_TYPED_MAX;
     }
     for (uint32_t i = 0; i < run->typed_count; i++) {

@@ -77,8 +77,14 @@ static bool admit_data(struct session *session, const struct admitted *admitted,
         *result = executor_stall(session);
         return false;
     }
-    /* The shards that get calls check their own memory and disks. */
-    return transport == TRANSPORT_CALLS || direct_admits(session, admitted, result);
+    if (transport != TRANSPORT_CALLS) {
+        return direct_admits(session, admitted, result);
+    }
+    /* The shards that get calls check their own memory and disks. This node may be in one of them,
+     * and then applies the write too. */
+    return (command->id == COMMAND_EXEC ? !session->transaction->may_write
+                                        : command->class != COMMAND_CLASS_WRITE) ||
+           cold_reads_admit_write(session, admitted, result);
 }
 
 /* What completion needs to know about the connection as it is now. This ends CLIENT REPLY SKIP. */

@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/executor_internal.h"
+#include "client/request/checks.h"
 #include "client/request/request.h"
 #include "client/transaction.h"
 #include "command/command_support.h"
@@ -78,7 +79,7 @@ enum cold_verdict cold_reads_judge(struct session *session, const struct request
         (!request->is_cold && reads->coolings == keyspace_coolings(keyspace))) {
         return COLD_READY;
     }
-    if (reads->loads.orders > 2 * (uint64_t)request->arguments_count) {
+    if (load_wait_is_in_vain(&reads->loads, 2 * (uint64_t)request->arguments_count)) {
         return COLD_PAUSES;
     }
     if (!load_wait_is_parked(&reads->loads)) {
@@ -116,7 +117,7 @@ static bool lacks_values(struct session *session, const struct admitted *write)
     const struct value_request values =
         want(session, &request, write->arguments, loads_begin_look(replica, wait, false));
     loads_end_look(replica, wait, false, &values);
-    return values.worst != WANTED_IS_THERE && wait->orders <= write->arguments_count;
+    return values.worst != WANTED_IS_THERE && !load_wait_is_in_vain(wait, write->arguments_count);
 }
 
 static void wake_write(struct replica *replica, struct load_wait *wait)
@@ -127,27 +128,30 @@ static void wake_write(struct replica *replica, struct load_wait *wait)
     session_touch(session);
 }
 
-enum cold_verdict cold_reads_judge_write(struct session *session, const struct admitted *write)
+bool cold_reads_admit_write(struct session *session, const struct admitted *write,
+                            enum execute_result *result)
 {
     struct replica *replica = session->executor->replica;
     struct load_wait *wait = &session->cold.write_loads;
-    const uint64_t orders = wait->orders;
+    const uint64_t orders = loads_of(replica)->orders;
     /* A write that has queued for the log must not lose its place. */
     if (!load_wait_is_parked(wait) &&
         (!keyspace_has_stubs(replica_keyspace(replica)) || session->write_ticket.is_waiting ||
          session->write_ticket.is_granted || !lacks_values(session, write) ||
          !loads_park(replica, wait, wake_write))) {
-        return COLD_READY;
+        return true;
     }
     const uint64_t left_ms =
         minus_u64(replica_options(replica)->request_timeout_ms, replica_row_waited_ms(replica));
     if (left_ms == 0) {
-        return COLD_OVERDUE;
+        *result = executor_refuse(session, write->command, COLD_READS_ERROR);
+        return false;
     }
-    session->cold.wants_look_ahead = wait->orders > orders;
+    session->cold.wants_look_ahead = loads_of(replica)->orders > orders;
     session_park(session, QUEUE_VALUES);
     session_wake_by(session, executor_now_ms(session->executor) + left_ms);
-    return COLD_WAITS;
+    *result = EXECUTE_STALLED;
+    return false;
 }
 
 bool session_wants_look_ahead(struct session *session)

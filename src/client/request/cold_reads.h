@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/executor.h"
 #include "replica/resources/loads.h"
 
 struct admitted;
@@ -50,9 +51,10 @@ enum cold_verdict {
 /* For the read at the head of the queue. */
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request);
 
-/* For a write that is about to be admitted. With COLD_WAITS, the session is stalled until the
- * values have come. It never returns COLD_PAUSES. */
-enum cold_verdict cold_reads_judge_write(struct session *session, const struct admitted *write);
+/* For a write that is about to be admitted. False: it is stalled until its values have come, or is
+ * refused because the disk hangs, as result says. */
+bool cold_reads_admit_write(struct session *session, const struct admitted *write,
+                            enum execute_result *result);
 
 /* The command that was offered has been taken or refused. */
 static inline void cold_reads_end_write(struct cold_reads *reads)

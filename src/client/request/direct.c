@@ -117,11 +117,8 @@ static bool admits_write(struct session *session, const struct admitted *write,
         followers_hold_write(session) || is_too_heavy(session, write)) {
         return end(result, executor_stall(session));
     }
-    const enum cold_verdict cold = cold_reads_judge_write(session, write);
-    if (cold != COLD_READY) {
-        return end(result, cold == COLD_WAITS
-                               ? EXECUTE_STALLED
-                               : executor_refuse(session, command, COLD_READS_ERROR));
+    if (!cold_reads_admit_write(session, write, result)) {
+        return false;
     }
     const enum window_verdict verdict = direct_window_check(session, write);
     if (verdict == WINDOW_TIMES_OUT) {

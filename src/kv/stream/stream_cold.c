@@ -165,8 +165,9 @@ void stream_want(const struct stream *stream, const struct stream_range *range,
     if (stream_has_cold(stream)) {
         struct container_parts *parts = stream->container.parts;
         const uint64_t bytes_max = part_cache_want_bytes_max(parts);
-        if (request->indirect == 0 || request->bytes < bytes_max) {
-            const struct node_span span = find_span(stream, range, bytes_max);
+        if (request->parts_bytes < bytes_max) {
+            const struct node_span span =
+                find_span(stream, range, bytes_max - request->parts_bytes);
             part_cache_want(parts, span.first, span.end, request);
         }
     }

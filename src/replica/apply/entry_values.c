@@ -124,7 +124,7 @@ bool entry_values_await(struct replica *replica, const struct call *call, bool i
                         .request.rank = loads_begin_look(replica, wait, is_lone)};
     (void)want_call(&look, call);
     loads_end_look(replica, wait, is_lone, &look.request);
-    return look.request.worst != WANTED_IS_THERE && wait->orders <= look.arguments;
+    return look.request.worst != WANTED_IS_THERE && !load_wait_is_in_vain(wait, look.arguments);
 }
 
 static void want_entry(struct look *look, const struct raft_entry *entry)

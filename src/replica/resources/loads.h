@@ -56,9 +56,10 @@ const struct loads *loads_of(const struct replica *replica);
 
 /* A read that waits for values. Zeroed memory has not looked for them yet. */
 struct load_wait {
-    uint64_t orders;   /* loads that it has caused; the indirect ones of a look count as one */
-    bool passes_queue; /* it has had its turn, or it holds locks */
-    struct list link;  /* among the waits of a load */
+    uint64_t orders;         /* loads that it has caused for the keys in its arguments */
+    uint32_t indirect_looks; /* that have caused other loads */
+    bool passes_queue;       /* it has had its turn, or it holds locks */
+    struct list link;        /* among the waits of a load */
     void (*wake)(struct replica *replica, struct load_wait *wait); /* NULL: it is not parked */
 };
 
@@ -76,6 +77,13 @@ void loads_end_look(const struct replica *replica, struct load_wait *wait, bool 
  * load is in flight, because nothing would wake the read. */
 MUST_CHECK bool loads_park(struct replica *replica, struct load_wait *wait,
                            void (*wake)(struct replica *replica, struct load_wait *wait));
+
+/* Whether its values seem to be dropped as fast as they come, so that it should stop waiting. */
+static inline bool load_wait_is_in_vain(const struct load_wait *wait, uint64_t orders_max)
+{
+    enum { INDIRECT_LOOKS_MAX = 8 };
+    return wait->orders > orders_max || wait->indirect_looks > INDIRECT_LOOKS_MAX;
+}
 
 static inline bool load_wait_is_parked(const struct load_wait *wait)
 {
