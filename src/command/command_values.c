@@ -209,8 +209,12 @@ struct stream_use {
     bool alters;             /* its nodes count as changed by the entry */
     uint64_t bytes_max;      /* for count_range */
     uint64_t bytes;
-    uint64_t last_node; /* a hash; 0: it needs none */
+    uint64_t last_node; /* a hash */
+    bool pays;          /* for each node, by the rule of time */
 };
+
+static bool pay_for_key(const struct command_context *context, const struct item *item,
+                        uint64_t part);
 
 static bool count_node(void *context, const struct stream *stream, const struct stream_range *range)
 {
@@ -220,12 +224,15 @@ static bool count_node(void *context, const struct stream *stream, const struct 
         stream_node_bytes_at(stream, range->is_backward ? range->last : range->first, &base);
     const uint64_t node = hash_bytes(hash_mix(base.ms, base.seq) + use->context->database,
                                      keyspace_item_key(use->item));
-    use->bytes += node == use->last_node ? 0 : bytes;
+    if (node == use->last_node) {
+        return true;
+    }
+    use->bytes += bytes;
     use->last_node = node;
     if (use->alters) {
         keyspace_alter_part(use->context->keyspace, node, bytes);
     }
-    return true;
+    return !use->pays || pay_for_key(use->context, use->item, node);
 }
 
 static bool count_range(void *context, const struct stream *stream,
@@ -428,25 +435,30 @@ bool command_take_value(const struct command_context *context, const struct item
 static bool follows_stream_rules(const struct command_context *context)
 {
     const enum stream_reach reach = command_stream_reach(context->command);
-    if (reach != STREAM_REACH_DELETES && (reach != STREAM_REACH_READS || !context->is_in_script)) {
-        return true;
+    struct stream_use use = {.context = context,
+                             .alters = reach == STREAM_REACH_DELETES || reach == STREAM_REACH_TRIMS,
+                             .pays = context->is_in_script};
+    if (use.alters || (use.pays && reach == STREAM_REACH_READS)) {
+        visit_streams(&use, count_node);
     }
-    struct stream_use use = {.context = context, .alters = reach == STREAM_REACH_DELETES};
-    visit_streams(&use, count_node);
-    return !context->is_in_script || use.last_node == 0 ||
-           pay_for_key(context, use.item, use.last_node);
+    return !command_is_stopped(context);
+}
+
+static bool exceeds(const struct command_context *context, uint64_t bytes_max)
+{
+    struct stream_use use = {.context = context, .bytes_max = bytes_max};
+    visit_streams(&use, count_range);
+    return use.bytes > bytes_max;
 }
 
 /* This rule also applies in transactions that run without the others. It refuses only the command.
  */
 static bool ranges_fit(const struct command_context *context)
 {
-    if (command_stream_reach(context->command) != STREAM_REACH_READS) {
-        return true;
-    }
-    struct stream_use use = {.context = context, .bytes_max = command_temporary_bytes_max(context)};
-    visit_streams(&use, count_range);
-    return use.bytes <= use.bytes_max || meter_refuse(context->meter, METER_LONG_RANGE);
+    return command_stream_reach(context->command) != STREAM_REACH_READS ||
+           !exceeds(context, METER_FREE_TEMPORARY_BYTES) ||
+           !exceeds(context, context->meter->host->find_room(context->meter->host_context)) ||
+           meter_refuse(context->meter, METER_LONG_RANGE);
 }
 
 /* A lone value always fits, so that every value can be read and changed. */

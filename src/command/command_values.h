@@ -15,8 +15,8 @@
  * undoes the whole script or transaction (replica/apply/exec_values.h). No rule counts collections
  * of over 1,024 elements or streams while all values with parts fit beside the pinned data.
  *
- * A stream counts with the nodes from which a command deletes entries, and a script pays for each
- * range as for a key. The entries that a command reads have to fit into the free memory.
+ * A stream counts with the nodes that a command cuts or deletes entries from, and a script pays for
+ * each range or ID as for a key. The entries that a command reads have to fit into the free memory.
  */
 #ifndef QUORUM_COMMAND_COMMAND_VALUES_H
 #define QUORUM_COMMAND_COMMAND_VALUES_H

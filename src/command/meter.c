@@ -22,8 +22,6 @@ enum {
     SCRIPT_LOOK_STEPS = 2000,
     /* Small writes are admitted or refused before the log, like any other write. */
     FREE_BYTES = 16 * 1024,
-    /* Reads must work when memory is used up. */
-    FREE_TEMPORARY_BYTES = 32 * 1024 * 1024,
     /* The containers that a script or transaction unpacks may take this much plus a share of the
      * room. Only a share, because those of other nodes' clients may have been given the same room.
      */
@@ -266,15 +264,10 @@ bool command_may_reserve(const struct command_context *context, uint64_t bytes, 
 
 bool command_may_allocate(const struct command_context *context, uint64_t bytes)
 {
-    return context->meter == NULL || bytes <= FREE_TEMPORARY_BYTES ||
-           bytes <= command_temporary_bytes_max(context) ||
-           meter_refuse(context->meter, METER_NO_MEMORY);
-}
-
-uint64_t command_temporary_bytes_max(const struct command_context *context)
-{
-    const struct meter *meter = context->meter;
-    return max_u64(FREE_TEMPORARY_BYTES, meter->host->find_room(meter->host_context));
+    struct meter *meter = context->meter;
+    return meter == NULL || bytes <= METER_FREE_TEMPORARY_BYTES ||
+           bytes <= meter->host->find_room(meter->host_context) ||
+           meter_refuse(meter, METER_NO_MEMORY);
 }
 
 bool command_needs_memory(const struct keyspace *keyspace, const struct command *command,

@@ -31,6 +31,8 @@ enum {
     METER_BYTES_A_STEP = 32,
     /* A look-up in a hash table that may be larger than the processor's cache. */
     METER_LOOKUP_STEPS = 10,
+    /* A command may always allocate this much, because reads must work when memory is used up. */
+    METER_FREE_TEMPORARY_BYTES = 32 * 1024 * 1024,
 };
 
 /* What a meter needs from the node. */
@@ -164,8 +166,6 @@ MUST_CHECK bool command_may_reserve(const struct command_context *context, uint6
 
 /* Whether the handler may allocate this many bytes that it frees before it returns. */
 MUST_CHECK bool command_may_allocate(const struct command_context *context, uint64_t bytes);
-/* The most that it may allocate in that way. The context has a meter. */
-uint64_t command_temporary_bytes_max(const struct command_context *context);
 
 /* Whether the command has COMMAND_FLAG_DENYOOM, and is no deletion with these arguments. */
 bool command_needs_memory(const struct keyspace *keyspace, const struct command *command,

@@ -43,6 +43,11 @@ void cold_parts_note_removed(struct container_parts *parts, struct part_facts pa
     parts->cold.removed_index = parts->shared->window->applied_index;
 }
 
+bool cold_parts_exist(const struct container_parts *parts)
+{
+    return parts != NULL && parts->cold.cold_count > 0;
+}
+
 uint64_t cold_parts_removed_bytes(const struct container_parts *parts)
 {
     return parts != NULL && parts->cold.removed_index == parts->shared->window->applied_index

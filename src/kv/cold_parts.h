@@ -44,7 +44,7 @@ struct cold_parts {
     uint64_t hot_bytes;
     uint64_t cold_bytes;
     uint32_t cold_count;
-    uint32_t keys_count;    /* counted items that hold it; 0 during a change */
+    uint32_t keys_count;    /* 1 while the keyspace's totals include it; 0 during a change */
     uint64_t unsaved_bytes; /* that the keyspace has not counted yet */
     struct list link;       /* among the containers that may have parts to drop */
     struct list pages;      /* in the cache */
@@ -87,6 +87,9 @@ void cold_parts_note_hot(struct container_parts *parts, struct part_facts part);
 
 /* The type reports a stub that it removes. */
 void cold_parts_note_removed(struct container_parts *parts, struct part_facts part);
+
+/* Whether any part is cold. Accepts NULL. */
+bool cold_parts_exist(const struct container_parts *parts);
 
 /* The memory of the parts whose stubs the current entry has removed. Accepts NULL. */
 uint64_t cold_parts_removed_bytes(const struct container_parts *parts);

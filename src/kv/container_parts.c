@@ -51,6 +51,9 @@ struct full_container *container_parts_release(struct container_parts *parts)
     if (shared->walk == parts) {
         shared->walk = parts->next;
     }
+    if (shared->warmed == parts) {
+        shared->warmed = parts->next;
+    }
     *(parts->previous == NULL ? &shared->first : &parts->previous->next) = parts->next;
     if (parts->next != NULL) {
         parts->next->previous = parts->previous;

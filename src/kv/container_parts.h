@@ -108,7 +108,8 @@ struct dropped_parts {
 struct container_parts_shared {
     struct snapshot_window *window;
     struct container_parts *first;
-    struct container_parts *walk; /* the next one to be encoded; NULL: past all */
+    struct container_parts *walk;   /* the next one to be encoded; NULL: past all */
+    struct container_parts *warmed; /* whose cold parts are being loaded back, or NULL */
     struct list dropped;
     struct list sweepable; /* the containers that may have parts to drop (cold_parts.h) */
     struct part_cache cache;

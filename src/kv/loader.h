@@ -7,7 +7,7 @@
 
 #include "base/state_row.h"
 
-/* Who needs a value. Later ranks may use fewer of the loads that can be under way. */
+/* The priority of a load. Each rank may use a share of the loads in flight. */
 enum load_rank {
     LOAD_FOR_LOG,
     LOAD_FOR_CLIENT,
@@ -40,9 +40,11 @@ enum wanted { WANTED_IS_THERE, WANTED_COMES, WANTED_LATER /* no load was free fo
 struct value_request {
     enum load_rank rank;
     enum wanted worst;
+    bool is_partial;      /* A command may need more than was ordered. */
     uint64_t bytes;       /* of the values that are coming */
     uint64_t parts_bytes; /* of the cold parts that it has named, whether or not they have come */
-    uint64_t indirect; /* the loads among those that no argument names, such as parts of a value */
+    uint64_t indirect;    /* loads that no argument names, such as those of stream nodes */
+    uint64_t work_bytes;  /* spent on finding out which values those are */
 };
 
 static inline void value_request_note(struct value_request *request, enum wanted wanted,

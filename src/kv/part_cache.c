@@ -200,11 +200,7 @@ static struct run *add_run(struct container_parts *parts, const struct row_name 
     struct part_cache *cache = cache_of(parts);
     struct page_name text;
     const struct name_key key = key_of_run(cache, name, &text);
-    struct run *run = NAME_OWNER(name_table_find(&cache->table, key), struct run);
-    if (run != NULL) { /* None of its pages waits any more. */
-        free_run(cache, run);
-    }
-    run = mem_alloc(sizeof(*run) + sizeof(text));
+    struct run *run = mem_alloc(sizeof(*run) + sizeof(text));
     *run = (struct run){.parts = parts, .name = *name, .bytes = bytes};
     list_init(&run->pages);
     list_push_back(&parts->cold.runs, &run->link);
@@ -283,7 +279,11 @@ uint64_t part_cache_want_bytes_max(const struct container_parts *parts)
 static bool order(const struct part_cache *cache, const struct row_name *name, uint64_t bytes,
                   struct value_request *request)
 {
-    const bool comes = cache->loader->order(cache->loader->context, name, bytes, request->rank);
+    /* Nothing shrinks the cache while a command is paused. */
+    const bool is_full =
+        request->rank == LOAD_AHEAD && cache->unread.bytes > unread_bytes_max(cache);
+    const bool comes =
+        !is_full && cache->loader->order(cache->loader->context, name, bytes, request->rank);
     value_request_note(request, comes ? WANTED_COMES : WANTED_LATER, bytes);
     request->indirect += comes;
     return comes;
@@ -330,7 +330,7 @@ static uint32_t count_ahead(const struct container_parts *parts, uint32_t positi
     return (uint32_t)min_u64(bytes / facts_of(parts, position).bytes, left);
 }
 
-/* It orders only when half of its lead is used up, so that runs are long. */
+/* Orders more parts only after half of the read-ahead is consumed, so that runs are long. */
 static void read_ahead(struct container_parts *parts, uint32_t position,
                        const struct part_reader *reader)
 {

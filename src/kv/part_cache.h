@@ -74,9 +74,9 @@ struct part_reader {
     uint64_t streak_bytes; /* that were read in sequence; 0: it has not begun */
 };
 
-/* Returns the cell of a cold part. It stays valid while three more parts are read, but not beyond
- * the command. This pauses or blocks as keyspace_load does. NULL: the reader polls, and has to try
- * again in a later turn. */
+/* Returns the cell of a cold part. It is valid until the fourth later read of any part, or the end
+ * of the command. This pauses or blocks as keyspace_load does. NULL: the reader polls, and has to
+ * try again in a later turn. */
 const void *part_cache_read(struct container_parts *parts, uint32_t position,
                             struct part_reader *reader);
 

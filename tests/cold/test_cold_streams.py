@@ -203,6 +203,27 @@ def test_an_undone_script_leaves_the_stream_as_it_was(new_cluster):
         check(client)
 
 
+def test_a_script_reads_cold_entries_while_its_undo_log_outgrows_the_stream(new_cluster):
+    cluster = new_cluster(1, ["--debug-value-memory=1", "--command-max-steps=20000000"])
+    script = "redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'NOACK', 'STREAMS', KEYS[1], '>') redis.call('XGROUP', 'SETID', KEYS[1], 'g', 0) " \
+             "return redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'NOACK', 'STREAMS', KEYS[1], '>')[1][2]"
+    small = [[b"%d-1" % i, [b"n", b"%d" % i]] for i in range(5000)]
+    with cluster.client() as client:
+        client.pipeline([*(("XADD", "events", name, *pair) for name, pair in small), ("XGROUP", "CREATE", "events", "g", 0)])
+        await_cold(home(cluster))
+        assert "command-max-steps" in client.text("EVAL", "local _ = (function() " + script + " end)()" + ENDLESS, 1, "events")
+        await_cold(home(cluster))
+        assert client.ask("EVAL", script, 1, "events") == small
+
+
+def test_a_range_that_exceeds_the_cache_does_not_block_the_node(new_cluster):
+    node = filled(new_cluster(1), 40_000)
+    with node.client() as client:
+        client.ask("READONLY")
+        assert client.ask("XREVRANGE", "events", "+", "-", "COUNT", 30_000) == entries(10_000, 40_000)[::-1]
+    assert figure(node, "cold_reads") > 0 and figure(node, "cold_blocking_reads") == 0
+
+
 def test_what_cannot_fit_into_memory_is_refused_and_changes_nothing(new_cluster):
     cluster = new_cluster(1)
     node = filled(cluster)
@@ -211,7 +232,8 @@ def test_what_cannot_fit_into_memory_is_refused_and_changes_nothing(new_cluster)
     scattered = [f"{i}-1" for i in range(0, ENTRIES, 10)]
     with cluster.client() as client:
         eventually("the group exists", lambda: client.ask("XGROUP", "CREATE", "events", "g", 0))
-        for command in [("DUMP", "events"), ("COPY", "events", "{events}2"), ("XRANGE", "events", "-", "+"),
+        for command in [("DUMP", "events"), ("COPY", "events", "{events}2"), ("DEBUG", "OBJECT", "events"),
+                        ("XRANGE", "events", "-", "+"),
                         ("XREAD", "STREAMS", "events", 0), ("XINFO", "STREAM", "events", "FULL", "COUNT", 0),
                         ("XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "events", ">"), ("XDEL", "events", *scattered),
                         ("EVAL", "return #redis.call('XRANGE', KEYS[1], '-', '+')", 1, "events")]:

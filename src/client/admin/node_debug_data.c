@@ -15,6 +15,7 @@
 #include "client/node_commands.h"
 #include "client/shard/questions.h"
 #include "command/keys/object.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/value_digest.h"
@@ -119,6 +120,10 @@ static void inspect_key(const struct inspection *inspection, struct slice key, b
     } else if (item == NULL) {
         reply_digest(inspection->reply, 0);
     } else if (describes) {
+        if (keyspace_item_type(item) == VALUE_TYPE_STREAM &&
+            !may_copy(inspection, keyspace_item_dropped_bytes(item))) {
+            return;
+        }
         struct buf text = {0};
         struct command_context context;
         replica_prepare_read(inspection->replica, &context);

@@ -35,13 +35,18 @@ void cold_reads_admit(struct session *session, struct request *request,
         session->cold.coolings = keyspace_coolings(keyspace);
         session->cold.is_pipeline = false;
     }
-    request->is_cold = keyspace_has_stubs(keyspace) &&
-                       want(session, request, arguments, LOAD_AHEAD).worst != WANTED_IS_THERE;
+    if (!keyspace_has_stubs(keyspace)) {
+        return;
+    }
+    /* Stream nodes may leave the cache again without any key becoming cold. */
+    const struct value_request values = want(session, request, arguments, LOAD_AHEAD);
+    request->is_cold =
+        values.worst != WANTED_IS_THERE || values.is_partial || values.parts_bytes > 0;
     session->cold.count += request->is_cold;
     session->cold.is_pipeline |= session->cold.count > LOADS_LONE_MAX;
 }
 
-static bool has_values(struct session *session, const struct request *request)
+static struct value_request look_for_values(struct session *session, const struct request *request)
 {
     struct replica *replica = session->executor->replica;
     struct load_wait *wait = &session->cold.loads;
@@ -51,7 +56,7 @@ static bool has_values(struct session *session, const struct request *request)
     const struct value_request values =
         want(session, request, session_arguments(session, request, 0), rank);
     loads_end_look(replica, wait, is_lone, &values);
-    return values.worst == WANTED_IS_THERE;
+    return values;
 }
 
 void cold_reads_note_progress(struct session *session)
@@ -83,8 +88,9 @@ enum cold_verdict cold_reads_judge(struct session *session, const struct request
         return COLD_PAUSES;
     }
     if (!load_wait_is_parked(&reads->loads)) {
-        if (has_values(session, request)) {
-            return COLD_READY;
+        const struct value_request values = look_for_values(session, request);
+        if (values.worst == WANTED_IS_THERE) {
+            return values.is_partial ? COLD_PAUSES : COLD_READY;
         }
         if (!loads_park(replica, &reads->loads, wake)) {
             return COLD_PAUSES;
@@ -101,7 +107,7 @@ enum cold_verdict cold_reads_judge(struct session *session, const struct request
 
 /* ---- Writes ---- */
 
-/* False also if its values are dropped as fast as they come. */
+/* Whether the write must wait. False if its values are dropped as fast as they arrive. */
 static bool lacks_values(struct session *session, const struct admitted *write)
 {
     struct replica *replica = session->executor->replica;
@@ -167,7 +173,9 @@ bool session_look_ahead(struct session *session, const struct slice *arguments,
     const struct request request = {.command = command_lookup_words(arguments, arguments_count),
                                     .database = session->database,
                                     .arguments_count = arguments_count};
+    /* SORT takes too long to find its values for many commands at once. */
     return request.command == NULL || request.command->class == COMMAND_CLASS_NODE ||
+           request.command->id == COMMAND_SORT || request.command->id == COMMAND_SORT_RO ||
            !command_accepts_count(request.command, arguments_count) ||
            want(session, &request, arguments, LOAD_AHEAD).worst != WANTED_LATER;
 }

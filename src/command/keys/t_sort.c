@@ -55,8 +55,21 @@ struct sort_run {
 /* The prices of a look-up by a pattern, of loading an element, and of a comparison. */
 enum { PATTERN_STEPS = 30, ELEMENT_STEPS = 10, COMPARISON_STEPS = 3 };
 
-/* command_want_patterns runs in the event loop. A larger command loads the rest while it runs. */
-enum { WANTED_ELEMENTS_MAX = 10 * 1000, WANTED_BYTES_MAX = 16 * 1024 * 1024 };
+/* command_want_patterns cannot pause, so it has a budget of a few milliseconds. A larger command
+ * loads the rest while it runs. Work is given in bytes that could be copied in the same time. */
+enum { WANTED_WORK_MAX = 4 * 1024 * 1024, ELEMENT_WORK = 128, WANTED_BYTES_MAX = 16 * 1024 * 1024 };
+
+/* Always true for a command that is really running. */
+static bool may_work(const struct sort_options *options, uint64_t bytes)
+{
+    struct value_request *request = options->request;
+    if (request == NULL) {
+        return true;
+    }
+    request->work_bytes += bytes;
+    request->is_partial |= request->work_bytes > WANTED_WORK_MAX;
+    return request->work_bytes <= WANTED_WORK_MAX;
+}
 
 /* ---- Options ---- */
 
@@ -135,7 +148,7 @@ struct sort_value {
     struct element_scratch scratch;
 };
 
-/* NULL: there is no such key, or its value is cold. */
+/* Returns the item if it is hot. Orders a cold value, and returns NULL. */
 static const struct item *want_key(const struct command_context *context, struct slice key,
                                    struct value_request *request)
 {
@@ -148,6 +161,8 @@ static const struct item *want_key(const struct command_context *context, struct
                            keyspace_want(context->keyspace, context->database, item, request->rank),
                            keyspace_item_loadable_bytes(item));
         request->indirect++;
+    } else {
+        request->is_partial = true;
     }
     return NULL;
 }
@@ -157,6 +172,9 @@ static const struct item *want_key(const struct command_context *context, struct
 static bool find_by_pattern(struct command_context *context, const struct sort_options *options,
                             struct slice pattern, struct slice element, struct sort_value *out)
 {
+    if (!may_work(options, ELEMENT_WORK + pattern.size + element.size)) {
+        return false;
+    }
     struct slice visible = up_to_nul(pattern);
     if (slice_equals(visible, SLICE_LITERAL("#"))) {
         out->text = element;
@@ -287,6 +305,9 @@ static bool weigh(struct command_context *context, const struct sort_options *op
     if (options->has_by &&
         !find_by_pattern(context, options, options->by, entry->element, &value)) {
         return true; /* 0, or before all texts */
+    }
+    if (!may_work(options, value.text.size)) {
+        return false;
     }
     if (!options->is_alphabetical) {
         bool in_range = true;
@@ -430,7 +451,7 @@ static void finish(struct command_context *context, const struct sort_options *o
                    const struct sort_entry *entries, uint64_t number)
 {
     if (options->request != NULL) {
-        for (uint64_t i = 0; i < number && i * options->gets_count < WANTED_ELEMENTS_MAX; i++) {
+        for (uint64_t i = 0; i < number && may_work(options, 0); i++) {
             give_out(context, options, entries[i].element, skip_result, NULL);
         }
         return;
@@ -483,7 +504,9 @@ static void sort(struct command_context *context, struct sort_options *options,
     uint64_t size = container == NULL ? 0 : container_count(container);
     uint64_t number = clip(options, size, &first);
     uint64_t loaded = options->is_unsorted ? number : size;
-    if (options->request != NULL && loaded > WANTED_ELEMENTS_MAX) {
+    if (options->request != NULL && size > 0 &&
+        !may_work(options,
+                  first + loaded * (ELEMENT_WORK + container_text_bytes(container) / size))) {
         return;
     }
     if (!command_may_allocate(context, loaded * sizeof(*run.entries) * 3 / 2) ||
@@ -507,7 +530,9 @@ static void sort(struct command_context *context, struct sort_options *options,
     if (!is_good) {
         reply_error(context->reply, "ERR One or more scores can't be converted into double");
     } else if (!awaits_weights) {
-        if (run.count > 0 && !options->is_unsorted) {
+        const bool needs_order =
+            options->request == NULL || (options->gets_count > 0 && number < loaded);
+        if (run.count > 0 && !options->is_unsorted && needs_order && may_work(options, 0)) {
             struct sort_entry *spare = mem_alloc((run.count / 2 + 1) * sizeof(*spare));
             sort_entries(context, options, run.entries, run.count, spare);
             mem_free(spare);
@@ -566,7 +591,11 @@ void command_want_patterns(const struct command_context *context, struct value_r
 {
     const struct item *item =
         keyspace_peek_stored(context->keyspace, context->database, context->arguments[1]);
-    if (item == NULL || keyspace_item_is_cold(item) || keyspace_is_suspended(context->keyspace)) {
+    if (item == NULL || keyspace_item_is_cold(item)) {
+        return;
+    }
+    if (keyspace_is_suspended(context->keyspace)) { /* The elements may be changing. */
+        request->is_partial = true;
         return;
     }
     struct buf errors = {0};

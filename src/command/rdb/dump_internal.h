@@ -42,8 +42,8 @@ void dump_put_zset(struct buf *out, const struct container *container);
 void dump_get_stream(struct dump_reader *reader, const struct keyspace *keyspace, uint8_t type,
                      struct container *container);
 void dump_put_stream(struct buf *out, const struct container *container);
-/* A stream in pieces is the number of its nodes with entries, each of those, and then its end. The
- * first function writes the node that is the last one now. */
+/* To write a stream in pieces: write the number of its nodes with entries, then each node just
+ * after it was added, and then the end. */
 struct stream;
 void dump_put_stream_node(struct buf *out, const struct stream *stream);
 void dump_put_stream_end(struct buf *out, const struct stream *stream);

@@ -46,7 +46,7 @@ struct large {
     uint64_t written;    /* likewise */
     struct buf elements; /* of the next piece */
     uint64_t elements_count;
-    struct container *stream; /* NULL: the value is none, or is not written */
+    struct container *stream; /* NULL: the value is not a stream, or is skipped */
 };
 
 struct writer {

@@ -106,6 +106,8 @@ static void visit_read(struct reach *reach)
         read.group == 0 ? NULL : stream_group_find(reach->stream, context->arguments[read.group]);
     if (read.group == 0 && has_id) {
         (void)visit_from(reach, id, read.count_max);
+    } else if (read.group == 0 && slice_equals(text, SLICE_LITERAL("+"))) {
+        (void)visit_id(reach, stream_top_id(reach->stream));
     } else if (group != NULL && has_id) {
         const struct stream_consumer *consumer =
             stream_consumer_find(group, context->arguments[read.group + 1]);
@@ -122,7 +124,7 @@ static void visit_read(struct reach *reach)
     }
 }
 
-/* Visits the IDs in the arguments from first on, up to one that is none. */
+/* Visits the IDs from argument first on, and stops at the first other word. */
 static void visit_ids(const struct reach *reach, uint32_t first)
 {
     struct stream_id id;
@@ -182,7 +184,8 @@ static void visit_command(struct reach *reach)
         break;
     case COMMAND_XINFO_STREAM:
         count = context->arguments_count == 3 ? 1 : find_count(context, 4, INFO_COUNT);
-        (void)visit_from(reach, STREAM_ID_MIN, count < 0 ? INFO_COUNT : (uint64_t)count);
+        (void)(visit_from(reach, STREAM_ID_MIN, count < 0 ? INFO_COUNT : (uint64_t)count) &&
+               visit_id(reach, stream_top_id(reach->stream)));
         break;
     case COMMAND_XDEL:
         visit_ids(reach, 2);
@@ -226,7 +229,8 @@ static bool want_range(void *context, const struct stream *stream, const struct 
     enum { RANGES_MAX = 10 * 1000 };
     struct wanting *wanting = context;
     stream_want(stream, range, wanting->request);
-    return wanting->request->worst != WANTED_LATER && ++wanting->ranges_count < RANGES_MAX;
+    wanting->request->is_partial |= ++wanting->ranges_count == RANGES_MAX;
+    return wanting->request->worst != WANTED_LATER && wanting->ranges_count < RANGES_MAX;
 }
 
 void command_want_stream(const struct command_context *context, uint32_t key,

@@ -167,7 +167,7 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
         sender->is_spoiled = sender->needs_level = true;
         return;
     }
-    /* Only the pieces of a stream can be sent without waiting for its cold nodes. */
+    /* A stream with cold nodes is sent in pieces, because that never blocks. */
     if (database != KEYSPACE_RETRIES && (large_value_is_above(&value, sender->large_bytes) ||
                                          keyspace_item_dropped_bytes(item) > 0)) {
         follow(sender, database, key, &value);

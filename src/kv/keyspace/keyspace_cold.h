@@ -13,7 +13,8 @@
  * that must do neither calls keyspace_want first, and tries again in a later turn.
  *
  * Values are dropped only by keyspace_drop_some and keyspace_make_room. Both end every borrowing of
- * a value, but not that of an item or its key. keyspace_make_room_for spares the named values.
+ * a value, but not that of an item or its key. keyspace_make_room_for spares the named values,
+ * except for the nodes of streams.
  */
 #ifndef QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
 #define QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
@@ -164,8 +165,9 @@ uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item
  * do once the values with parts no longer fit into memory, which is equal on all nodes. */
 bool keyspace_weighs_parts(const struct keyspace *keyspace);
 
-/* While they do, these add a changed part to keyspace_altered_bytes, unless the entry has changed
- * it shortly before, and add removed parts to keyspace_released_bytes. */
+/* If keyspace_weighs_parts, these add a changed part to keyspace_altered_bytes, and removed parts
+ * to keyspace_released_bytes. A part that the entry has changed shortly before is not added again.
+ */
 void keyspace_alter_part(struct keyspace *keyspace, uint64_t hash, uint64_t bytes);
 void keyspace_release_parts(struct keyspace *keyspace, uint64_t bytes);
 

@@ -149,8 +149,10 @@ static bool warm_some(struct container_parts *parts)
 
 bool cold_warm_parts(struct keyspace *keyspace)
 {
-    for (struct container_parts *parts = keyspace->large.shared.first; parts != NULL;
-         parts = parts->next) {
+    struct container_parts_shared *shared = &keyspace->large.shared;
+    shared->warmed = shared->warmed == NULL ? shared->first : shared->warmed;
+    for (; shared->warmed != NULL; shared->warmed = shared->warmed->next) {
+        struct container_parts *parts = shared->warmed;
         struct database *database =
             parts->cold.cold_count == 0 ? NULL : find_database(keyspace, parts);
         if (database != NULL) {
@@ -159,7 +161,7 @@ bool cold_warm_parts(struct keyspace *keyspace)
             recount(keyspace, database, parts, 1);
             parts->cold.unsaved_bytes = 0;
             if (list_is_empty(&parts->cold.link)) {
-                list_push_back(&keyspace->large.shared.sweepable, &parts->cold.link);
+                list_push_back(&shared->sweepable, &parts->cold.link);
             }
             return has_more;
         }

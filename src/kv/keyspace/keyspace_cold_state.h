@@ -56,21 +56,21 @@ void cold_uncount(struct database *database, struct item *item);
 /* The parts of an item's value if they are dropped singly, or else NULL. */
 struct container_parts *cold_parts_of(const struct item *item);
 
-/* Sets the size from which such values get parts. */
+/* Sets the size from which streams get parts. */
 void cold_choose_parts(struct keyspace *keyspace);
 
-/* Drops some saved parts of such values. Returns whether it has found any. */
+/* Drops some saved parts of streams. Returns whether it has found any. */
 bool cold_drop_parts(struct keyspace *keyspace);
 
-/* Loads some of their cold parts back. False: it has to wait for a load, or has found none. */
+/* Loads some cold parts of streams back. False: it has to wait for a load, or has found none. */
 bool cold_warm_parts(struct keyspace *keyspace);
 
-/* Adds such a value to the counts of its database, and takes it out. */
+/* Adds a stream with parts to the counts of its database, and takes it out. */
 void cold_count_parts(struct keyspace *keyspace, struct database *database,
                       struct container_parts *parts);
 void cold_uncount_parts(struct database *database, struct container_parts *parts);
 
-/* A restore has added this much droppable memory to such a value. Drops parts if memory is full. */
+/* A restore has added this much droppable memory to a stream. Drops parts if memory is full. */
 void cold_note_restored_parts(struct keyspace *keyspace, struct container_parts *parts,
                               uint64_t bytes);
 

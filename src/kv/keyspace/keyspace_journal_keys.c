@@ -220,7 +220,9 @@ bool journal_begin_change(struct keyspace *keyspace, const struct spot *spot,
     if (saved->origin != NULL && item_container(item)->is_pack) {
         hold_copy(keyspace, saved, &(struct value){.container = item_container(item)});
     }
-    if (saved->origin == NULL) {
+    if (saved->origin == NULL ||
+        (cold_parts_exist(item_parts(item)) &&
+         !bound_log(keyspace, saved, &(struct value){.container = item_container(item)}))) {
         return false;
     }
     keyspace->journal->changing = saved;
@@ -235,7 +237,9 @@ static void on_element(void *context, const struct element_change *change)
     struct saved_key *saved = keyspace->journal->changing;
     if (saved != NULL && !keyspace->journal->change->is_emptied) {
         const struct undo_operations *undo = container_types[change->container->type].undo;
-        if (!bound_log(keyspace, saved, &(struct value){.container = change->container})) {
+        /* Copying cold parts would evict those that the command has borrowed from the cache. */
+        if (!cold_parts_exist(container_parts_of(change->container)) &&
+            !bound_log(keyspace, saved, &(struct value){.container = change->container})) {
             journal_end_change(keyspace);
         } else if (undo->log != NULL) {
             saved->origin->work += undo->log(&saved->origin->log, change);

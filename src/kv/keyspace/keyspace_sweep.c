@@ -320,6 +320,9 @@ static void displace(struct keyspace *keyspace, uint64_t bytes)
 void keyspace_make_room(struct keyspace *keyspace)
 {
     const struct cold_state *cold = &keyspace->cold;
+    struct part_cache *cache = &keyspace->large.shared.cache;
+    while (cache->unread.count > 0 && may_sweep(cold) && part_cache_shrink(cache)) {
+    }
     displace(keyspace, min_u64(find_shortfall(keyspace, 0), 4 * ORDINARY_ENTRY_BYTES));
     if (cold->loaded_bytes > min_u64(cold->bytes_max, ROOM_BYTES) && may_sweep(cold)) {
         make_up_for_loads(keyspace);

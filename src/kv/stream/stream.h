@@ -87,7 +87,7 @@ bool stream_entry_has_fields_of(const struct stream_entry *entry, const struct s
 /* Finds the entry with an ID; false when there is none. out may be NULL. */
 bool stream_find(const struct stream *stream, struct stream_id id, struct stream_entry *out);
 
-/* As stream_find without a load: an entry in the middle of a cold node may have been deleted. */
+/* As stream_find, but never loads. It may return true for a deleted entry of a cold node. */
 bool stream_may_have(const struct stream *stream, struct stream_id id);
 
 /* About how many entries lie between two IDs: those of the nodes that a walk would go through. */
@@ -186,7 +186,7 @@ struct stream_trim {
  * and comes before the first one left. */
 uint64_t stream_trim(struct stream *stream, const struct stream_trim *trim);
 
-/* Finds an entry of the node that a trim would cut in two, after some entries were added. */
+/* Finds the first ID of the node that a trim would cut after `added` more entries. */
 bool stream_find_edge(const struct stream *stream, const struct stream_trim *trim, uint64_t added,
                       struct stream_id *out);
 

@@ -100,7 +100,7 @@ struct stream_node *stream_warm_node(struct stream *stream, uint32_t position)
 
 bool stream_has_cold(const struct stream *stream)
 {
-    return stream->container.parts != NULL && stream->container.parts->cold.cold_count > 0;
+    return cold_parts_exist(stream->container.parts);
 }
 
 /* The nodes from first to before end. */
@@ -110,8 +110,7 @@ struct node_span {
     uint64_t bytes; /* of their entries in the range, if those have the average size of a node's */
 };
 
-/* The entries of a node that are surely in the range. Only the ends of the range need a closer
- * look, and they count as one entry. */
+/* Counts a node's entries in the range. A node that is partly inside counts as 1. */
 static uint32_t count_inside(const struct stream_node *node, const struct stream_range *range)
 {
     if (node->live == 0) {
@@ -128,9 +127,10 @@ static uint32_t count_inside(const struct stream_node *node, const struct stream
     return stream_id_compare(stream_node_last_id(node), range->first) >= 0;
 }
 
-/* Finds the nodes that a walk over the range would read, until they exceed bytes_max. */
+/* Finds the nodes that a walk over the range would read, or only the cold ones among them, until
+ * they exceed bytes_max. */
 static struct node_span find_span(const struct stream *stream, const struct stream_range *range,
-                                  uint64_t bytes_max)
+                                  uint64_t bytes_max, bool wants_cold)
 {
     struct node_span span = {.first = UINT32_MAX};
     if (stream_nodes_count(stream) == 0 || stream_id_compare(range->first, range->last) > 0) {
@@ -143,11 +143,11 @@ static struct node_span find_span(const struct stream *stream, const struct stre
         const uint32_t position = range->is_backward ? high - i : low + i;
         const struct stream_node *node = stream_node_at(stream, position);
         const uint64_t inside = min_u64(count_inside(node, range), left);
-        if (inside > 0) {
+        left -= inside;
+        if (inside > 0 && (node->is_cold || !wants_cold)) {
             span.first = min_u32(span.first, position);
             span.end = max_u32(span.end, position + 1);
             span.bytes += node->listpack_size * inside / node->live;
-            left -= inside;
         }
     }
     return span;
@@ -156,7 +156,7 @@ static struct node_span find_span(const struct stream *stream, const struct stre
 uint64_t stream_range_bytes(const struct stream *stream, const struct stream_range *range,
                             uint64_t bytes_max)
 {
-    return find_span(stream, range, bytes_max).bytes;
+    return find_span(stream, range, bytes_max, false).bytes;
 }
 
 void stream_want(const struct stream *stream, const struct stream_range *range,
@@ -164,10 +164,10 @@ void stream_want(const struct stream *stream, const struct stream_range *range,
 {
     if (stream_has_cold(stream)) {
         struct container_parts *parts = stream->container.parts;
-        const uint64_t bytes_max = part_cache_want_bytes_max(parts);
-        if (request->parts_bytes < bytes_max) {
-            const struct node_span span =
-                find_span(stream, range, bytes_max - request->parts_bytes);
+        const uint64_t left = minus_u64(part_cache_want_bytes_max(parts), request->parts_bytes);
+        const struct node_span span = find_span(stream, range, left, true);
+        request->is_partial |= span.bytes > left;
+        if (left > 0) {
             part_cache_want(parts, span.first, span.end, request);
         }
     }
