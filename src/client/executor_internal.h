@@ -41,6 +41,7 @@ struct executor {
     struct resting *resting;
     struct remote_scripts *remote_scripts;
     struct long_reads *long_reads;
+    struct cold_writes cold_writes;
     bool has_more_reads; /* than were answered in this turn */
     struct fanout *fanout;
     struct pubsub *pubsub;

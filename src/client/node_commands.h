@@ -144,6 +144,8 @@ void node_archive_leave(struct session *session);
 
 /* node_debug_data.c */
 node_command node_debug_data;
+/* Whether there is memory for a digest of all keys. If not, it replies with an error. */
+bool node_debug_may_digest(struct replica *replica, struct reply *reply);
 
 /* info.c: the text of INFO for the sections named (none: the default ones). */
 void info_write(struct session *session, const struct slice *sections, uint32_t sections_count,

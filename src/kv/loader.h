@@ -36,6 +36,13 @@ struct loader {
 
 enum wanted { WANTED_IS_THERE, WANTED_COMES, WANTED_LATER /* no load was free for it */ };
 
+/* Writes such as XREADGROUP continue where the previous one has stopped. These are the entries that
+ * earlier writes will take before the next one runs, by a hash of the key and the group. */
+enum { ENTRY_COUNTS = 32 };
+struct entry_counts {
+    uint32_t counts[ENTRY_COUNTS];
+};
+
 /* A request for the values of one or more commands. Set the rank, and zero the rest. */
 struct value_request {
     enum load_rank rank;
@@ -45,6 +52,7 @@ struct value_request {
     uint64_t parts_bytes; /* of the cold parts that it has named, whether or not they have come */
     uint64_t indirect;    /* loads that no argument names, such as those of stream nodes */
     uint64_t work_bytes;  /* spent on finding out which values those are */
+    struct entry_counts *taken; /* NULL: unknown; each command adds its own */
 };
 
 static inline void value_request_note(struct value_request *request, enum wanted wanted,

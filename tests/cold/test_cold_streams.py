@@ -2,6 +2,7 @@
 
 import random
 import time
+from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 
 import pytest
@@ -232,7 +233,8 @@ def test_what_cannot_fit_into_memory_is_refused_and_changes_nothing(new_cluster)
     scattered = [f"{i}-1" for i in range(0, ENTRIES, 10)]
     with cluster.client() as client:
         eventually("the group exists", lambda: client.ask("XGROUP", "CREATE", "events", "g", 0))
-        for command in [("DUMP", "events"), ("COPY", "events", "{events}2"), ("DEBUG", "OBJECT", "events"),
+        for command in [("DUMP", "events"), ("COPY", "events", "{events}2"), ("DEBUG", "OBJECT", "events"), ("DEBUG", "RELOAD"),
+                        ("MIGRATE", "127.0.0.1", node.port, "events", 1, 1000),
                         ("XRANGE", "events", "-", "+"),
                         ("XREAD", "STREAMS", "events", 0), ("XINFO", "STREAM", "events", "FULL", "COUNT", 0),
                         ("XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "events", ">"), ("XDEL", "events", *scattered),
@@ -243,6 +245,35 @@ def test_what_cannot_fit_into_memory_is_refused_and_changes_nothing(new_cluster)
         assert figure(node, "cold_reads") < ENTRIES / 16
         assert client.ask("XRANGE", "events", 0, "+", "COUNT", 10_000) == entries(0, 10_000)
         check(client)
+
+
+def test_debug_reload_keeps_cold_entries_and_values(new_cluster):
+    cluster = new_cluster(1)
+    with cluster.client() as client:
+        client.pipeline(("SET", i, NOISE) for i in range(400))
+        node = filled(cluster, 20_000)
+        assert client.ask("DEBUG", "RELOAD") == b"OK"
+        assert figure(node, "cold_stream_nodes") > 0 and client.pipeline(("GET", i) for i in range(400)) == [NOISE] * 400
+        check(client, 0, 20_000)
+
+
+@pytest.mark.parametrize("command", [("XREADGROUP", "GROUP", "g", "c", "COUNT", 100, "NOACK", "STREAMS", "events", ">"),
+                                     ("XADD", "events", "MAXLEN", 40_000, "*", "a", "b")], ids=lambda command: command[0])
+def test_writes_that_continue_each_other_wait_for_a_slow_disk_before_they_are_applied(new_cluster, build, tmp_path, command):
+    node = filled(new_cluster(1, ["--slow-disk-ms=0"]), 40_000)
+    node.ask("XGROUP", "CREATE", "events", "g", 0)
+    node.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": f"{tmp_path}/"}
+    node.restart("--maxmemory=32mb", "--debug-value-memory=4000000")
+    eventually("the node serves", lambda: node.ask("XLEN", "events"))
+    (tmp_path / str(node.pid)).write_text("READS 2")
+
+    def work(_: int) -> list:
+        with node.client() as client:
+            return [client.ask(*command) for _ in range(8)] + client.pipeline([("MULTI",), command, command, ("EXEC",)])[-1]
+
+    with ThreadPoolExecutor(10) as pool:
+        assert all(all(replies) for replies in pool.map(work, range(10)))
+    assert figure(node, "cold_reads") > 10 and figure(node, "cold_pauses") == 0
 
 
 @pytest.mark.one_topology(1, "each node decides alone")

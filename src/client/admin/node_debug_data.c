@@ -74,6 +74,15 @@ static void note_size(const struct item *item, void *context)
     *largest = max_u64(*largest, keyspace_item_data_bytes(item));
 }
 
+bool node_debug_may_digest(struct replica *replica, struct reply *reply)
+{
+    uint64_t largest = 0;
+    for (uint32_t database = 0; database < LIMIT_DATABASES; database++) {
+        keyspace_for_each(replica_keyspace(replica), database, note_size, &largest);
+    }
+    return may_copy(&(struct inspection){.replica = replica, .reply = reply}, largest);
+}
+
 static bool is_never(const struct item *row)
 {
     (void)row;
@@ -87,11 +96,7 @@ static void digest_all(const struct inspection *inspection)
 {
     struct keyspace *keyspace = replica_keyspace(inspection->replica);
     const struct shard_state *state = shards_state(inspection->replica);
-    uint64_t largest = 0;
-    for (uint32_t database = 0; database < LIMIT_DATABASES; database++) {
-        keyspace_for_each(keyspace, database, note_size, &largest);
-    }
-    if (!may_copy(inspection, largest)) {
+    if (!node_debug_may_digest(inspection->replica, inspection->reply)) {
         return;
     }
     if (!inspection->is_part) {

@@ -109,13 +109,19 @@ enum execute_result node_lastsave(struct session *session, const struct slice *a
 /* Goes on with what the disk holds, which has to be what there is in memory. */
 static void take_over_saved(struct replica *replica, struct reply *reply)
 {
+    if (keyspace_has_stubs(replica_keyspace(replica)) && !node_debug_may_digest(replica, reply)) {
+        return;
+    }
     struct replica_restore *restore =
         replica_host(replica)->read_state(replica_host(replica)->context);
     if (restore == NULL) {
         reply_error(reply, "ERR the snapshot could not be read back; see the node's log");
-    } else if (restore->meta.index != replica_applied_index(replica) ||
-               keyspace_stored_hash(restore->keyspace) !=
-                   keyspace_stored_hash(replica_keyspace(replica))) {
+        return;
+    }
+    keyspace_set_loader(restore->keyspace, &loads_of(replica)->loader);
+    if (restore->meta.index != replica_applied_index(replica) ||
+        keyspace_stored_hash(restore->keyspace) !=
+            keyspace_stored_hash(replica_keyspace(replica))) {
         replica_restore_destroy(restore);
         reply_error(reply, "ERR the snapshot differs from the data that this node has in memory");
     } else {

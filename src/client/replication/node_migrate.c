@@ -62,6 +62,17 @@ static void note_error(struct migration *migration, const char *text, struct sli
     }
 }
 
+/* Notes a reply if it is an error, as an error of MIGRATE and not of a transaction. */
+static bool has_failed(struct migration *migration, struct slice reply)
+{
+    if (!reply_is_error(reply, "")) {
+        return false;
+    }
+    size_t skipped = reply_is_error(reply, "EXECABORT") ? strlen(FORWARD_ABORT_PREFIX) : 1;
+    note_error(migration, "", slice_of(reply.bytes + skipped, reply.size - skipped - 2));
+    return true;
+}
+
 static const struct item *find(const struct session *session, struct slice key)
 {
     return keyspace_lookup_read(replica_keyspace(session->executor->replica), session->database,
@@ -92,7 +103,10 @@ static void put_restore(struct session *session, const struct item *item, struct
     int64_t expiry_ms = keyspace_item_expiry(item);
     int64_t left_ms = expiry_ms > context.told_ms ? expiry_ms - context.told_ms : 1;
     begin_restore(key, expiry_ms == KEYSPACE_NEVER ? 0 : left_ms, replaces, out);
+    const size_t start = buf_size(out->out);
     executor_run(session->executor, &context);
+    (void)has_failed(session->wait.migration,
+                     slice_of(buf_slice(out->out).bytes + start, buf_size(out->out) - start));
     if (replaces) {
         reply_bulk_string(out, "REPLACE");
     }
@@ -164,17 +178,6 @@ static bool forward_exec(struct session *session, const struct slice *arguments,
     buf_deinit(&commands);
     migration->stage = stage;
     return has_commands;
-}
-
-/* Notes a reply if it is an error, as an error of MIGRATE and not of a transaction. */
-static bool has_failed(struct migration *migration, struct slice reply)
-{
-    if (!reply_is_error(reply, "")) {
-        return false;
-    }
-    size_t skipped = reply_is_error(reply, "EXECABORT") ? strlen(FORWARD_ABORT_PREFIX) : 1;
-    note_error(migration, "", slice_of(reply.bytes + skipped, reply.size - skipped - 2));
-    return true;
 }
 
 /* Writes down the keys from the reply of MIGRATION_DUMP, and forgets those that are absent. */

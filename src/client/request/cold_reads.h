@@ -33,6 +33,14 @@ struct cold_reads {
     bool wants_look_ahead;        /* session_wants_look_ahead */
 };
 
+/* The stream entries that this node's writes in flight will take, or somewhat more. The newer
+ * counts replace the older ones when until_index is applied. Zeroed memory has none. */
+struct cold_writes {
+    struct entry_counts older;
+    struct entry_counts newer;
+    uint64_t until_index;
+};
+
 #define COLD_READS_ERROR                                                                           \
     "CLUSTERDOWN this node's disk has not returned a value within request-timeout. The command "   \
     "was not run: try another node"

@@ -1,11 +1,19 @@
 /* stream_reach.c -- see stream_reach.h. */
 #include "command/stream/stream_reach.h"
 
+#include "base/hash.h"
 #include "base/min_max.h"
 #include "command/stream/stream_read.h"
 #include "command/stream/stream_trim.h"
+#include "kv/keyspace/keyspace.h"
 
-enum { PENDING_LOOKS_MAX = 1000, AUTOCLAIM_COUNT = 100, INFO_COUNT = 10 };
+enum {
+    IDLE_LOOKS_MAX = 100 * 1000,
+    LOOKS_AN_ENTRY = 10,
+    TAKEN_MAX = 1 << 20,
+    AUTOCLAIM_COUNT = 100,
+    INFO_COUNT = 10
+};
 
 struct reach {
     struct command_context context; /* whose replies are discarded */
@@ -13,6 +21,7 @@ struct reach {
     const struct stream *stream;
     stream_range_visitor *visit;
     void *visit_context;
+    struct entry_counts *taken; /* NULL: only the command itself counts */
 };
 
 enum stream_reach command_stream_reach(const struct command *command)
@@ -53,6 +62,20 @@ static bool visit_id(const struct reach *reach, struct stream_id id)
                         &(struct stream_range){id, id, 1, false});
 }
 
+/* Returns how many entries the earlier writes take from a stream or its group, and adds count. */
+static uint64_t take(const struct reach *reach, struct slice group, uint64_t count)
+{
+    if (reach->taken == NULL) {
+        return 0;
+    }
+    const uint64_t hash = hash_bytes(
+        hash_bytes(reach->context.database, reach->context.arguments[reach->key]), group);
+    uint32_t *taken = &reach->taken->counts[hash % ENTRY_COUNTS];
+    const uint64_t earlier = *taken;
+    *taken = (uint32_t)min_u64(earlier + min_u64(count, TAKEN_MAX), TAKEN_MAX);
+    return earlier;
+}
+
 /* The number after the last word COUNT from an argument on. */
 static int64_t find_count(const struct command_context *context, uint32_t first, int64_t count)
 {
@@ -91,6 +114,23 @@ static void visit_pending(const struct reach *reach, const struct stream_group *
     }
 }
 
+/* Visits the first entries that XREADGROUP may claim. Those have usually been idle longest. */
+static void visit_idle(const struct reach *reach, const struct stream_group *group,
+                       const struct stream_read *read)
+{
+    const int64_t now_ms = keyspace_clock(reach->context.keyspace);
+    uint64_t left = min_u64(read->count_max - 1, IDLE_LOOKS_MAX) + 1;
+    struct stream_pending pending = {.id = STREAM_ID_MIN};
+    for (uint64_t looks = min_u64(left * LOOKS_AN_ENTRY, IDLE_LOOKS_MAX);
+         looks > 0 && left > 0 && stream_pending_from(group, pending.id, &pending); looks--) {
+        const bool is_idle = pending.delivered_ms <= now_ms - read->claim_ms;
+        left -= is_idle;
+        if ((is_idle && !visit_id(reach, pending.id)) || !stream_id_step_up(&pending.id)) {
+            return;
+        }
+    }
+}
+
 static void visit_read(struct reach *reach)
 {
     struct command_context *context = &reach->context;
@@ -115,12 +155,13 @@ static void visit_read(struct reach *reach)
             visit_pending(reach, group, consumer, id, read.count_max);
         }
     } else if (group != NULL) {
-        if (read.claim_ms >= 0) { /* The oldest IDs have usually been idle longest. */
-            visit_pending(reach, group, NULL, STREAM_ID_MIN,
-                          min_u64(read.count_max - 1, PENDING_LOOKS_MAX) + 1);
+        if (read.claim_ms >= 0) {
+            visit_idle(reach, group, &read);
         }
+        const uint64_t earlier = take(reach, context->arguments[read.group], read.count_max);
         id = stream_group_last_id(group);
-        (void)(stream_id_step_up(&id) && visit_from(reach, id, read.count_max));
+        (void)(stream_id_step_up(&id) &&
+               visit_from(reach, id, read.count_max == 0 ? 0 : earlier + read.count_max));
     }
 }
 
@@ -157,9 +198,17 @@ static void visit_edge(struct reach *reach)
     const bool is_add = reach->context.command->id == COMMAND_XADD;
     struct trim_options options;
     struct stream_id id;
-    if (command_read_trim_options(&reach->context, is_add, &options) && options.has_trim &&
-        stream_find_edge(reach->stream, &options.trim, is_add, &id)) {
+    if (!command_read_trim_options(&reach->context, is_add, &options) || !options.has_trim ||
+        options.trim.is_about) {
+        return;
+    }
+    const bool shifts = is_add && !options.trim.is_by_id;
+    const uint64_t earlier = shifts ? take(reach, SLICE_LITERAL(""), 1) : 0;
+    if (stream_find_edge(reach->stream, &options.trim, is_add, &id)) {
         (void)visit_id(reach, id);
+    }
+    if (earlier > 0) {
+        (void)visit_from(reach, STREAM_ID_MIN, earlier + 1);
     }
 }
 
@@ -203,19 +252,22 @@ static void visit_command(struct reach *reach)
     }
 }
 
+static void visit_quietly(struct reach reach)
+{
+    struct buf errors = {0};
+    struct reply nowhere = {.out = &errors, .protocol = REPLY_RESP2};
+    reach.context.reply = &nowhere;
+    if (command_stream_reach(reach.context.command) != STREAM_REACH_NONE) {
+        visit_command(&reach);
+    }
+    buf_deinit(&errors);
+}
+
 void command_visit_stream(const struct command_context *context, uint32_t key,
                           const struct stream *stream, stream_range_visitor *visit,
                           void *visit_context)
 {
-    if (command_stream_reach(context->command) == STREAM_REACH_NONE) {
-        return;
-    }
-    struct buf errors = {0};
-    struct reply nowhere = {.out = &errors, .protocol = REPLY_RESP2};
-    struct reach reach = {*context, key, stream, visit, visit_context};
-    reach.context.reply = &nowhere;
-    visit_command(&reach);
-    buf_deinit(&errors);
+    visit_quietly((struct reach){*context, key, stream, visit, visit_context, NULL});
 }
 
 struct wanting {
@@ -237,6 +289,7 @@ void command_want_stream(const struct command_context *context, uint32_t key,
                          const struct stream *stream, struct value_request *request)
 {
     if (stream_has_cold(stream)) {
-        command_visit_stream(context, key, stream, want_range, &(struct wanting){request, 0});
+        visit_quietly((struct reach){*context, key, stream, want_range,
+                                     &(struct wanting){request, 0}, request->taken});
     }
 }

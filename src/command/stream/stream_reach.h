@@ -24,6 +24,12 @@ enum stream_reach command_stream_reach(const struct command *command);
 typedef bool stream_range_visitor(void *context, const struct stream *stream,
                                   const struct stream_range *range);
 
+/* Whether a command takes entries from where the previous one has stopped (struct entry_counts). */
+static inline bool command_takes_entries(const struct command *command)
+{
+    return command->id == COMMAND_XREADGROUP || command->id == COMMAND_XADD;
+}
+
 /* Visits the ranges of the stream whose key is that argument. It uses only the keyspace, command
  * and arguments of the context, and visits nothing for arguments that are malformed. */
 void command_visit_stream(const struct command_context *context, uint32_t key,

@@ -93,6 +93,16 @@ static uint64_t list_idle(const struct stream_group *group, struct idle_list lis
 uint64_t stream_pending_list_idle(const struct stream_group *group, int64_t end_ms,
                                   uint64_t count_max, struct stream_pending **out)
 {
+    /* The guess is right if all of its entries exist, and then no other cold node is loaded. */
+    const uint64_t count = stream_pending_guess_idle(group, end_ms, count_max, out);
+    bool is_right = true;
+    for (uint64_t i = 0; i < count && is_right && stream_has_cold(group->stream); i++) {
+        is_right = stream_find(group->stream, (*out)[i].id, NULL);
+    }
+    if (is_right) {
+        return count;
+    }
+    mem_free(*out);
     return list_idle(
         group, (struct idle_list){.may_load = true, .count_max = count_max, .end_ms = end_ms}, out);
 }

@@ -115,13 +115,14 @@ void entry_values_prefetch(struct replica *replica, const struct call *call, enu
 }
 
 bool entry_values_await(struct replica *replica, const struct call *call, bool is_lone,
-                        struct load_wait *wait)
+                        struct load_wait *wait, struct entry_counts *taken)
 {
     if (!keyspace_has_stubs(replica->keyspace)) {
         return false;
     }
-    struct look look = {.replica = replica,
-                        .request.rank = loads_begin_look(replica, wait, is_lone)};
+    struct look look = {
+        .replica = replica,
+        .request = {.rank = loads_begin_look(replica, wait, is_lone), .taken = taken}};
     (void)want_call(&look, call);
     loads_end_look(replica, wait, is_lone, &look.request);
     return look.request.worst != WANTED_IS_THERE && !load_wait_is_in_vain(wait, look.arguments);
@@ -160,12 +161,15 @@ void entry_values_order(struct replica *replica)
     }
     if (values->done_index == replica->applied_index && values->done_count == 0) {
         values->ahead_bytes = 0;
+        values->taken = (struct entry_counts){{0}};
     }
     /* More would be dropped again before its turn. */
     while (values->done_index < replica->status.last_index &&
            values->ahead_bytes < loads_bytes_max(replica)) {
         struct look look = {.replica = replica,
-                            .request = {.rank = LOAD_FOR_LOG, .bytes = values->ahead_bytes},
+                            .request = {.rank = LOAD_FOR_LOG,
+                                        .bytes = values->ahead_bytes,
+                                        .taken = &values->taken},
                             .skip_count = values->done_count};
         replica->loads->entry_index = values->done_index + 1;
         want_entry(&look, raft_entry_at(replica->raft, values->done_index + 1));

@@ -16,9 +16,10 @@ struct replica;
 
 /* Zeroed memory has looked at nothing. */
 struct entry_values {
-    uint64_t done_index;  /* the values of the entries up to here were ordered */
-    uint64_t ahead_bytes; /* of those, since applying last caught up */
-    uint32_t done_count;  /* commands of the next entry */
+    uint64_t done_index;       /* the values of the entries up to here were ordered */
+    uint64_t ahead_bytes;      /* of those, since applying last caught up */
+    struct entry_counts taken; /* by those */
+    uint32_t done_count;       /* commands of the next entry */
 };
 
 /* Looks at the entries that are new in the log. */
@@ -43,8 +44,8 @@ void entry_values_prefetch(struct replica *replica, const struct call *call, enu
 
 /* Requests the cold values of a call that could run now, and returns whether it should wait for
  * them. If they are dropped as fast as they arrive, the call runs instead, and pauses to load
- * them. */
+ * them. taken may be NULL. */
 bool entry_values_await(struct replica *replica, const struct call *call, bool is_lone,
-                        struct load_wait *wait);
+                        struct load_wait *wait, struct entry_counts *taken);
 
 #endif

@@ -50,7 +50,8 @@ static void wake(struct replica *replica, struct load_wait *wait)
 
 bool call_loads_park(struct replica *replica, struct waiting_read *read)
 {
-    if (read->is_split || !entry_values_await(replica, &read->call, read->is_lone, &read->loads)) {
+    if (read->is_split ||
+        !entry_values_await(replica, &read->call, read->is_lone, &read->loads, NULL)) {
         return false;
     }
     read->cold_ms = read->cold_ms == 0 ? replica->now_ms : read->cold_ms;
