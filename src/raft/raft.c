@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
 void raft_send(struct raft *raft, const struct raft_message *message)
 {
@@ -355,6 +356,11 @@ void raft_forget_founders(struct raft *raft)
     static const struct raft_configuration nobody;
     raft_wait_for_leader(raft);
     raft_membership_reset(raft, &nobody, 0);
+}
+
+uint64_t raft_leader_silent_ms(const struct raft *raft)
+{
+    return raft->role == RAFT_LEADER ? 0 : minus_u64(raft->now_ms, raft->leader_contact_ms);
 }
 
 void raft_get_status(const struct raft *raft, struct raft_status *out)

@@ -565,6 +565,9 @@ struct raft_progress {
 
 void raft_get_status(const struct raft *raft, struct raft_status *out);
 
+/* The time since a follower last heard from a leader; 0 on the leader. */
+uint64_t raft_leader_silent_ms(const struct raft *raft);
+
 /* What this node remembers of a peer, whether it leads now or not. */
 struct raft_memory raft_get_memory(const struct raft *raft, uint64_t peer);
 

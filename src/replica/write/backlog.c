@@ -136,8 +136,11 @@ void backlog_turn(struct replica *replica)
     if (replica->status.leader != RAFT_ID_NONE &&
         (is_gate_moving || (stall->snapshot.waited_ms == 0 && batches->bytes > 0 &&
                             (is_held_by_snapshot(replica) || is_held_by_values(replica))))) {
-        /* The time in which a snapshot hangs counts against request-timeout. */
-        const uint64_t progress_ms = replica->now_ms - stall->snapshot.waited_ms;
+        /* The time in which a snapshot hangs counts against request-timeout. So does the time in
+         * which the leader is silent, because this node may be cut off. */
+        const uint64_t progress_ms =
+            minus_u64(replica->now_ms,
+                      max_u64(stall->snapshot.waited_ms, raft_leader_silent_ms(replica->raft)));
         batches->backlog_ms = max_u64(batches->backlog_ms, progress_ms);
         batches->clients.progress_ms = max_u64(batches->clients.progress_ms, progress_ms);
     }
