@@ -56,7 +56,6 @@ static void note(struct executor *executor, struct blocked_key *key)
         absence->key = NULL;
     }
     blocked_key_table_settle(executor->absent, key);
-    wait_queue_wake(executor, QUEUE_VALUES); /* An EXEC that fails needs no values. */
 }
 
 /* Frees the key, unless the news is held. */
@@ -119,10 +118,7 @@ void absences_note_all_added(struct executor *executor)
     (void)look_through(executor, 0, true);
 }
 
-void absences_note_gap(struct session *session)
+void absences_note_gap(struct transaction *transaction)
 {
-    if (session->transaction->absences != NULL) {
-        session->transaction->has_changed = true;
-        wait_queue_wake(session->executor, QUEUE_VALUES);
-    }
+    transaction->has_changed |= transaction->absences != NULL;
 }

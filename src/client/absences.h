@@ -13,7 +13,6 @@
 #include "base/slice.h"
 
 struct executor;
-struct session;
 struct transaction;
 
 /* One absent key that a transaction watches. */
@@ -37,6 +36,6 @@ void absences_note_all_added(struct executor *executor);
 void absences_look_again(struct executor *executor, uint32_t database);
 
 /* The node skips entries, in which any of the keys may have existed. */
-void absences_note_gap(struct session *session);
+void absences_note_gap(struct transaction *transaction);
 
 #endif

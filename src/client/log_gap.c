@@ -63,7 +63,7 @@ void log_gap_notify(void *context)
     struct executor *executor = context;
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
-        absences_note_gap(LIST_MEMBER(link, struct session, link));
+        absences_note_gap(LIST_MEMBER(link, struct session, link)->transaction);
     }
     blocked_forget_pops(executor->blocked);
     log_gap_close_listeners(executor,

@@ -194,6 +194,10 @@ enum execute_result executor_execute(struct executor *executor, struct session *
     if (session->blocked != NULL || followers_are_held(session->followers)) {
         return executor_stall(session);
     }
+    /* A write that waits for a value is checked again when that value has come. */
+    if (load_wait_is_parked(&session->cold.write_loads) && cold_reads_park_write(session)) {
+        return EXECUTE_STALLED;
+    }
     bool is_counted =
         session->numbering->is_on && numbering_counts(session, arguments, arguments_count);
     char error_text[OFFER_ERROR_BYTES];

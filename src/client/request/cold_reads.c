@@ -167,6 +167,18 @@ static void wake_write(struct replica *replica, struct load_wait *wait)
     session_touch(session);
 }
 
+bool cold_reads_park_write(struct session *session)
+{
+    const struct replica *replica = session->executor->replica;
+    const uint64_t left_ms =
+        minus_u64(replica_options(replica)->request_timeout_ms, replica_row_waited_ms(replica));
+    if (left_ms > 0) {
+        session_park(session, QUEUE_VALUES);
+        session_wake_by(session, executor_now_ms(session->executor) + left_ms);
+    }
+    return left_ms > 0;
+}
+
 bool cold_reads_admit_write(struct session *session, const struct admitted *write,
                             enum execute_result *result)
 {
@@ -180,15 +192,11 @@ bool cold_reads_admit_write(struct session *session, const struct admitted *writ
          !loads_park(replica, wait, wake_write))) {
         return true;
     }
-    const uint64_t left_ms =
-        minus_u64(replica_options(replica)->request_timeout_ms, replica_row_waited_ms(replica));
-    if (left_ms == 0) {
+    if (!cold_reads_park_write(session)) {
         *result = executor_refuse(session, write->command, COLD_READS_ERROR);
         return false;
     }
     session->cold.wants_look_ahead = loads_of(replica)->orders > orders;
-    session_park(session, QUEUE_VALUES);
-    session_wake_by(session, executor_now_ms(session->executor) + left_ms);
     *result = EXECUTE_STALLED;
     return false;
 }

@@ -64,6 +64,9 @@ enum cold_verdict cold_reads_judge(struct session *session, const struct request
 bool cold_reads_admit_write(struct session *session, const struct admitted *write,
                             enum execute_result *result);
 
+/* Parks a write whose load is in flight. Returns false instead if the disk hangs. */
+bool cold_reads_park_write(struct session *session);
+
 /* The command that was offered has been taken or refused. */
 static inline void cold_reads_end_write(struct cold_reads *reads)
 {

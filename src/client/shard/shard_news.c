@@ -50,7 +50,7 @@ void shard_news_turn(struct executor *executor)
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
-        absences_note_gap(session);
+        absences_note_gap(session->transaction);
         /* No invalidation of another shard arrives any more. A closed client empties its cache. */
         if (shards_is_excluded(executor->replica) && forward_is_wanted(session) &&
             (session->tracking->is_on || pubsub_count(session, PUBSUB_CHANNEL) > 0)) {
