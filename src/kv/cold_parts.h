@@ -52,6 +52,7 @@ struct cold_parts {
     /* The parts below this number are cold, except for those whose numbers are in skipped. */
     uint64_t swept_number;
     struct buf skipped;
+    uint64_t cold_end; /* No part from this number on is cold. */
     /* All parts that were changed elsewhere than at the end, and are unsaved, lie in this range. */
     uint64_t edited_first;
     uint64_t edited_last;
@@ -77,6 +78,9 @@ static inline void cold_parts_count(struct cold_parts *cold, struct part_facts p
     cold->hot_bytes += part.is_cold ? 0 : bytes;
     cold->cold_bytes += part.is_cold ? bytes : 0;
     cold->cold_count += part.is_cold ? (uint32_t)sign : 0;
+    if (part.is_cold && part.number >= cold->cold_end) {
+        cold->cold_end = part.number + 1;
+    }
 }
 
 /* The type reports a part that it changes or revives, unless it only adds to the last one. */

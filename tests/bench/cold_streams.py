@@ -11,16 +11,16 @@ import contextlib
 import itertools
 import json
 import os
-import pathlib
 import socket
 import tempfile
 import threading
 import time
-from typing import Callable, Iterator
+from typing import Callable
 
 import loads
 import rounds
 import servers
+from lib.cgroup import memory_cgroup
 from report import Results, Row
 
 MB = 1 << 20
@@ -75,31 +75,19 @@ def measure_capacity(build: str, directory: str) -> list[Row]:
     return rows
 
 
-@contextlib.contextmanager
-def memory_cgroup(name: str) -> Iterator[list[str]]:
-    """Yields a command that runs another one in a new cgroup, of version 1 or 2."""
-    is_first = os.path.isdir("/sys/fs/cgroup/memory")
-    path = pathlib.Path("/sys/fs/cgroup/memory" if is_first else "/sys/fs/cgroup") / name
-    path.mkdir()
-    try:
-        (path / ("memory.limit_in_bytes" if is_first else "memory.max")).write_text(str(CGROUP_BYTES))
-        yield ["sh", "-c", f'echo $$ >{path}/cgroup.procs && exec "$@"', "sh"]
-    finally:
-        path.rmdir()
-
-
 def rate(port: int, requests: int, *words: str) -> float:
     began = time.monotonic()
     loads.run(["redis-benchmark", "-p", str(port), "-c", "50", "-P", "16", "-n", str(requests), "-q", *words], 1200)
     return requests / (time.monotonic() - began)
 
 
-def replay(port: int, count: int, is_over: threading.Event | None = None) -> float:
-    """Entries a second."""
+def replay(port: int, count: int, is_over: threading.Event | None = None, key: str = "events") -> float:
+    """Entries a second. With is_over, the replay repeats until that is set."""
     began = time.monotonic()
     with socket.create_connection(("127.0.0.1", port)) as connection:
-        for first in range(0, count - PAGE_ENTRIES, PAGE_ENTRIES):
-            replies = exchange(connection, f"XRANGE events 1-{first} + COUNT {PAGE_ENTRIES}\r\n".encode())
+        pages = range(0, count - PAGE_ENTRIES, PAGE_ENTRIES)
+        for first in pages if is_over is None else itertools.cycle(pages):
+            replies = exchange(connection, f"XRANGE {key} 1-{first} + COUNT {PAGE_ENTRIES}\r\n".encode())
             if len(replies) < PAGE_ENTRIES * len(EVENT):
                 raise loads.LoadError(f"XRANGE has answered {replies[:200]!r}")
             if is_over is not None and is_over.is_set():
@@ -107,9 +95,9 @@ def replay(port: int, count: int, is_over: threading.Event | None = None) -> flo
     return count / (time.monotonic() - began)
 
 
-def hot_p99_ms(port: int, replayed: int) -> float:
+def hot_p99_ms(port: int, replayed: int, key: str = "events") -> float:
     benchmark, is_over = loads.RedisBenchmark(0), threading.Event()
-    thread = threading.Thread(target=replay, args=(port, replayed, is_over))
+    thread = threading.Thread(target=replay, args=(port, replayed, is_over, key))
     thread.start()
     try:
         return benchmark.run_with_latency(port, ("get", 50, 1, 1000, HOT_KEYS), REQUESTS // 2)[1]
@@ -132,7 +120,8 @@ def tail_rate(nodes: servers.Shard, key: str) -> float:
     return steps / seconds
 
 
-def compare(name: str, unit: str, target: float, count: int, ours: Callable[[], float], other: Callable[[], float]) -> Row:
+def compare(name: str, unit: str, target: float | None, count: int, ours: Callable[[], float],
+            other: Callable[[], float]) -> Row:
     row = Row(name, unit, "other", target, is_cost=unit == "ms")
     row.values.update(rounds.shuffled(count, {"quorum": ours, "other": other}))
     return row
@@ -145,18 +134,21 @@ def measure_speed(build: str, directory: str, megabytes: int, count: int) -> lis
         place = stack.enter_context(tempfile.TemporaryDirectory(dir=directory))
         cluster = servers.Cluster(build, 1, 3, (*servers.CALM, "--maxmemory=358mb", "--maxdata=8gb"), directory=place)
         for node in cluster.nodes:
-            node.wrapper = stack.enter_context(memory_cgroup(f"quorum-bench-{os.getpid()}-{node.name}"))
+            node.wrapper = stack.enter_context(memory_cgroup(node.name, CGROUP_BYTES))
         stack.callback(cluster.__exit__)
         nodes = servers.Shard(cluster.start(cluster.nodes))
         port = nodes.redis[nodes.leader()]
         rate(plain, entries // 10, "XADD", "events", "1-*", "event", EVENT)
         rate(port, entries, "XADD", "events", "1-*", "event", EVENT)
+        rate(port, HOT_KEYS, "XADD", "recent", "1-*", "event", EVENT)
         loads.sets(port, 10 * HOT_KEYS, 1000, HOT_KEYS)
         nodes.usage_at_rest()
         rows = [compare("replay of a stream, to entries in memory", "/s", 0.5, count,
                         lambda: replay(port, entries), lambda: replay(plain, entries // 10)),
                 compare("p99 of hot GETs during a replay, to none", "ms", 2, count,
                         lambda: hot_p99_ms(port, entries), lambda: hot_p99_ms(port, 0)),
+                compare("p99 of hot GETs during a replay, to one from memory", "ms", None, count,
+                        lambda: hot_p99_ms(port, entries), lambda: hot_p99_ms(port, HOT_KEYS, "recent")),
                 compare("XADD and XREADGROUP, to a short stream", "/s", 0.9, count,
                         lambda: tail_rate(nodes, "events"), lambda: tail_rate(nodes, "short"))]
         rows.append(killed := Row("nodes killed for memory", "count", None, 0, is_cost=True))

@@ -1,10 +1,13 @@
 """test_cold_large.py -- values that snapshots store in parts also leave memory."""
 
 import json
+import os
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from cold_data import MEMORY_BYTES, TIERED, await_cold, figure
+from lib.cgroup import memory_cgroup
 from lib.cluster import PATIENT, Cluster, Error, Node, eventually
 
 COPIES = 25
@@ -82,6 +85,49 @@ def test_an_undone_script_leaves_large_values_as_they_were(new_cluster):
     assert run_on_all(cluster.running(), 2) == values
     cluster.running().restart()
     assert run_on_all(cluster.running(), 2) == values
+
+
+def test_a_restored_value_leaves_memory_again_after_a_write_without_effect(new_cluster):
+    node = new_cluster(1, ["--debug-value-memory=1"]).running()
+    node.ask("SADD", "k", *WORDS)
+    nodes = node.cluster.nodes
+    for step in ("SADD", "k", WORDS[0]), ("SREM", "k", "absent"):
+        for each in nodes:
+            each.ask("SAVE")
+            each.restart()
+        assert eventually("the write runs", lambda step=step: node.ask(*step) == 0)
+        eventually("the set is cold", lambda: sum(figure(each, "cold_keys") for each in nodes) == 1)
+        assert sorted(node.ask("SMEMBERS", "k")) == [word.encode() for word in WORDS]
+
+
+@pytest.mark.long
+@pytest.mark.skipif(os.geteuid() != 0, reason="a memory cgroup needs root")
+@pytest.mark.one_topology(1, "each node decides alone")
+@pytest.mark.parametrize("sizes", [(MB, 500), (500, MB)])
+def test_reads_of_values_of_another_size_stay_within_the_memory_of_a_container(new_cluster, sizes):
+    node = new_cluster(1, ["--maxmemory=358mb", "--maxdata=4gb"]).running()
+
+    def names(size: int, batch: int) -> list[str]:
+        return [f"{size}:{batch}:{i}" for i in range(MB // size)]
+
+    def read(first: int) -> None:
+        with node.client() as client:
+            for batch in range(first, 330, 8):
+                assert set(client.pipeline(("GET", name) for name in names(sizes[0], batch))) == {b"v" * sizes[0]}
+
+    with memory_cgroup(node.name, 512 * MB) as node.wrapper:
+        try:
+            node.restart()
+            for size in sizes:
+                for batch in range(330):
+                    pairs = [word for name in names(size, batch) for word in (name, b"v" * size)]
+                    eventually("the values are stored", lambda pairs=pairs: node.ask("MSET", *pairs))
+            node.ask("SAVE")
+            with ThreadPoolExecutor(8) as pool:
+                list(pool.map(read, range(8)))
+            assert figure(node, "cold_bytes") > 200 * MB and figure(node, "cold_reads") > 200
+        finally:
+            node.stop()
 
 
 def test_lengths_and_sizes_read_no_value(new_cluster):

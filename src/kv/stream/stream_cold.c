@@ -137,6 +137,10 @@ static struct node_span find_span(const struct stream *stream, const struct stre
         return span;
     }
     const uint32_t low = stream_node_of(stream, range->first);
+    if (wants_cold && stream_node_facts(stream_node_at(stream, low)).number >=
+                          stream->container.parts->cold.cold_end) {
+        return span;
+    }
     const uint32_t high = stream_node_of(stream, range->last);
     uint64_t left = range->count_max == 0 ? UINT64_MAX : range->count_max;
     for (uint32_t i = 0; i <= high - low && left > 0 && span.bytes <= bytes_max; i++) {
