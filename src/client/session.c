@@ -120,7 +120,7 @@ void session_note_large(struct session *session, uint64_t command_bytes)
 void session_begin_lookups(const struct session *session, const struct command *command)
 {
     keyspace_set_unnoted(replica_keyspace(session->executor->replica),
-                         session->is_no_touch && command->id != COMMAND_TOUCH);
+                         session->is_no_touch && !command_has(command, TRAIT_ALWAYS_TOUCHES));
 }
 
 void session_end_lookups(const struct session *session)

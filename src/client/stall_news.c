@@ -29,7 +29,6 @@ void stall_news_turn(struct executor *executor)
 
 const char *stall_news_find_refusal(const struct executor *executor, const struct command *command)
 {
-    bool listens = command->id == COMMAND_SUBSCRIBE || command->id == COMMAND_PSUBSCRIBE ||
-                   command->id == COMMAND_SSUBSCRIBE || command->id == COMMAND_QUORUM_CHANGES;
+    bool listens = command_has(command, TRAIT_SUBSCRIBES) || command->id == COMMAND_QUORUM_CHANGES;
     return listens ? disk_stall_find_refusal(executor->replica, STALL_ALL) : NULL;
 }

@@ -147,7 +147,7 @@ enum reply_protocol transaction_protocol_after(const struct command *command,
                                                const struct slice *arguments,
                                                uint32_t arguments_count, enum reply_protocol before)
 {
-    if (command->id != COMMAND_HELLO || arguments_count < 2) {
+    if (!command_has(command, TRAIT_SETS_PROTOCOL) || arguments_count < 2) {
         return before;
     }
     return slice_is_word(arguments[1], "3")   ? REPLY_RESP3
@@ -157,7 +157,7 @@ enum reply_protocol transaction_protocol_after(const struct command *command,
 
 bool transaction_takes(const struct session *session, const struct command *command)
 {
-    return session->transaction->is_open && !exec_is_control(command);
+    return session->transaction->is_open && !command_has(command, TRAIT_NEVER_QUEUED);
 }
 
 static void follow_select(struct transaction *transaction, struct slice argument)
@@ -173,10 +173,9 @@ static bool is_unsettling(const struct session *session, const struct command *c
                           uint32_t arguments_count)
 {
     enum pipeline_rule rule = pipeline_rule(session, command, arguments_count);
-    return pipeline_changes_users(command) || pipeline_inspects_session(command) ||
+    return command_has(command, TRAIT_CHANGES_USERS | TRAIT_SHOWS_CLIENTS) ||
            rule == PIPELINE_WAITS ||
-           (rule == PIPELINE_AHEAD && command->id != COMMAND_SELECT &&
-            command->id != COMMAND_UNWATCH);
+           (rule == PIPELINE_AHEAD && !command_has(command, TRAIT_ENDS_WITH_EXEC));
 }
 
 /* flags are those of transaction_flags. */
@@ -468,4 +467,15 @@ bool transaction_watch(struct session *session, uint32_t database, const struct 
     }
     transaction->watches_count += arguments_count - 1;
     return true;
+}
+
+bool transaction_searches(const struct session *session, const struct command *command)
+{
+    return command->id == COMMAND_EXEC && session->transaction->has_searches;
+}
+
+bool transaction_only_reads(const struct session *session, const struct command *command)
+{
+    return command->id == COMMAND_EXEC ? !session->transaction->may_write
+                                       : command->class == COMMAND_CLASS_READ;
 }

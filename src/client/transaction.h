@@ -132,4 +132,10 @@ bool transaction_may_watch(const struct session *session, const struct slice *ar
 bool transaction_watch(struct session *session, uint32_t database, const struct slice *arguments,
                        uint32_t arguments_count);
 
+/* Whether a command is an EXEC whose transaction has a search query. */
+bool transaction_searches(const struct session *session, const struct command *command);
+
+/* Whether a data command, or each command that EXEC would run, only reads. */
+bool transaction_only_reads(const struct session *session, const struct command *command);
+
 #endif

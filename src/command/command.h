@@ -165,6 +165,8 @@ struct command {
     int32_t key_step;
 
     /* A row names the following fields, and omits those that are zero. */
+    uint64_t traits;
+    enum needs needs;
     enum extent extent;
     uint32_t level; /* from which on all nodes know it (base/level.h); 0: they always did */
     /* Its fixed price (command_price.h), which is part of the replicated behaviour. */
@@ -196,6 +198,18 @@ struct command {
     const char *deprecated_since;
     const char *replaced_by;
 };
+
+/* Whether a command has at least one of these traits (command_traits.h). */
+static inline bool command_has(const struct command *command, uint64_t traits)
+{
+    return (command->traits & traits) != 0;
+}
+
+/* A read that may block goes through the log when it must learn where a stream ends. */
+static inline bool command_is_blocking_read(const struct command *command)
+{
+    return command->class == COMMAND_CLASS_READ && (command->flags & COMMAND_FLAG_BLOCKING) != 0;
+}
 
 /* Finds a command by name, in any case; NULL when there is none. */
 const struct command *command_lookup(struct slice name);

@@ -1,6 +1,7 @@
 /* command_keys.c -- see command_keys.h. */
 #include "command/command_keys.h"
 
+#include "base/limits.h"
 #include "base/number.h"
 #include "command/migrate_options.h"
 
@@ -209,4 +210,27 @@ bool command_keys_next(struct command_keys *keys, struct command_key *out)
     *out = (struct command_key){(uint32_t)keys->next, keys->flags};
     keys->next += keys->step;
     return true;
+}
+
+uint32_t command_target_database(const struct command_context *given)
+{
+    const enum command_id id = given->command->id;
+    uint32_t at = id == COMMAND_MOVE ? 2 : 0;
+    for (uint32_t i = 3; id == COMMAND_COPY && i + 1 < given->arguments_count; i++) {
+        at = slice_is_word(given->arguments[i], "db") ? i + 1 : at;
+    }
+    uint64_t database = LIMIT_DATABASES;
+    bool is_valid = at != 0 && number_parse_uint64(given->arguments[at], &database) &&
+                    database < LIMIT_DATABASES;
+    return is_valid ? (uint32_t)database : given->database;
+}
+
+struct slice command_key_pattern(const struct command *command, const struct slice *arguments,
+                                 uint32_t count)
+{
+    struct slice pattern = command->id == COMMAND_KEYS ? arguments[1] : SLICE_LITERAL("*");
+    for (uint32_t i = 2; command->id == COMMAND_SCAN && i + 1 < count; i += 2) {
+        pattern = slice_is_word(arguments[i], "match") ? arguments[i + 1] : pattern;
+    }
+    return pattern;
 }

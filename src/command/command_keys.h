@@ -38,4 +38,11 @@ void command_keys_begin_exact(struct command_keys *keys, const struct command *c
 /* The next key; false: there is none, or is_broken. */
 MUST_CHECK bool command_keys_next(struct command_keys *keys, struct command_key *out);
 
+/* The database into which COPY or MOVE writes. For other commands, it is their own. */
+uint32_t command_target_database(const struct command_context *given);
+
+/* The pattern of KEYS or SCAN; "*" if the command has none. */
+struct slice command_key_pattern(const struct command *command, const struct slice *arguments,
+                                 uint32_t count);
+
 #endif

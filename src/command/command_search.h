@@ -30,4 +30,20 @@ static inline bool command_searches(const struct command *command)
     return command_is_query(command) || command_uses_cursor(command);
 }
 
+/* The first byte of the reply that a query gets if it succeeds. */
+static inline char command_query_reply_type(enum reply_protocol protocol,
+                                            const struct command_context *query)
+{
+    if (protocol == REPLY_RESP2 || query->command->id == COMMAND_FT_CURSOR_READ) {
+        return '*';
+    }
+    for (uint32_t i = 3; query->command->id == COMMAND_FT_AGGREGATE && i < query->arguments_count;
+         i++) {
+        if (slice_is_word(query->arguments[i], "withcursor")) {
+            return '*';
+        }
+    }
+    return query->command->id == COMMAND_FT_TAGVALS ? '~' : '%';
+}
+
 #endif

@@ -73,3 +73,13 @@ const struct slice *command_find_requirepass(const struct command *command,
     }
     return NULL;
 }
+
+bool command_logs_in(const struct command *command, const struct slice *arguments, uint32_t count)
+{
+    for (uint32_t i = 2; command->id == COMMAND_HELLO && i < count; i += 2) {
+        if (slice_is_word(arguments[i], "auth")) {
+            return true;
+        }
+    }
+    return command->id == COMMAND_AUTH;
+}

@@ -63,3 +63,12 @@ const char *command_find_size_refusal(const struct command_context *context, uin
     }
     return sets_far_bit(context) ? COMMAND_ERROR_BIT_OFFSET : NULL;
 }
+
+bool command_stores_text(const struct command *command, const struct slice *arguments,
+                         uint64_t bytes)
+{
+    enum { SMALL_BYTES = 16 * 1024 };
+    return command->id == COMMAND_SCRIPT_LOAD ||
+           (command->id == COMMAND_EVAL && arguments[1].size > SMALL_BYTES) ||
+           (command->id == COMMAND_ACL_SETUSER && bytes > SMALL_BYTES);
+}

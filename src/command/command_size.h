@@ -18,4 +18,11 @@
 const char *command_find_size_refusal(const struct command_context *context,
                                       uint64_t pending_bytes);
 
+/* Whether a command of this size needs memory without being flagged for it. Redis allows some
+ * commands when memory is full, although they store their text. Small ones stay allowed where that
+ * is safe: EVAL keeps only a few hundred scripts, and an operator must be able to disable a user.
+ */
+bool command_stores_text(const struct command *command, const struct slice *arguments,
+                         uint64_t bytes);
+
 #endif

@@ -69,14 +69,12 @@ bool command_slots_find_unserved(const struct command_context *context, uint32_t
 
 bool command_uses_other_keys(const struct command *command)
 {
-    return command_runs_script(command) || command->id == COMMAND_SORT ||
-           command->id == COMMAND_SORT_RO;
+    return command_runs_script(command) || command_has(command, TRAIT_USES_OTHER_KEYS);
 }
 
 bool command_replaces_database(const struct command *command)
 {
-    return command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB ||
-           command->id == COMMAND_SWAPDB;
+    return command_has(command, TRAIT_FLUSHES) || command->id == COMMAND_SWAPDB;
 }
 
 bool command_concerns_all_keys(const struct command *command)

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/level.h"
 #include "command/command_handlers.h"
+#include "command/command_search.h"
 #include "command/command_support.h"
 
 #define READ COMMAND_CLASS_READ
@@ -171,6 +172,16 @@ bool command_runs_script(const struct command *command)
 {
     return command->handler == handle_eval || command->handler == handle_evalsha ||
            command->handler == handle_fcall;
+}
+
+bool command_replies_alike(const struct command *command)
+{
+    return !command_has(command, TRAIT_REPLY_VARIES) && !command_searches(command);
+}
+
+bool command_tells_of_node(const struct command *command)
+{
+    return command_has(command, TRAIT_DESCRIBES_NODE) || command_searches(command);
 }
 
 const struct command *command_by_id(enum command_id id)

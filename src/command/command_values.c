@@ -41,32 +41,13 @@ static bool set_reads(const struct command_context *context)
 
 static bool needs_values(const struct command_context *context)
 {
-    switch ((uint32_t)context->command->id) {
-    case COMMAND_SET:
+    const struct command *command = context->command;
+    if (command->id == COMMAND_SET) {
         return set_reads(context);
-    case COMMAND_EXISTS:
-    case COMMAND_TOUCH:
-    case COMMAND_TYPE:
-    case COMMAND_TTL:
-    case COMMAND_PTTL:
-    case COMMAND_EXPIRETIME:
-    case COMMAND_PEXPIRETIME:
-    case COMMAND_WATCH:
-    case COMMAND_OBJECT_ENCODING:
-    case COMMAND_OBJECT_FREQ:
-    case COMMAND_OBJECT_IDLETIME:
-        return false;
-    case COMMAND_STRLEN:
-    case COMMAND_LLEN:
-    case COMMAND_HLEN:
-    case COMMAND_SCARD:
-    case COMMAND_ZCARD:
-    case COMMAND_MEMORY_USAGE:
-    case COMMAND_OBJECT_REFCOUNT:
-        return keyspace_level(context->keyspace) < LEVEL_FREE_LENGTHS;
-    default:
-        return context->command->key_specs != NULL;
     }
+    return command->needs == NEEDS_SIZE
+               ? keyspace_level(context->keyspace) < LEVEL_FREE_LENGTHS
+               : command->needs == NEEDS_VALUES && command->key_specs != NULL;
 }
 
 /* Whether a key specification is that of a key which is only overwritten or removed. */
@@ -175,8 +156,7 @@ bool command_may_change_values(const struct command_context *context)
                !context->meter->keeps_values;
     }
     return (command->flags & COMMAND_FLAG_WRITE) != 0 && command->id != COMMAND_GETDEL &&
-           command->id != COMMAND_DELEX && command->id != COMMAND_DELIFEQ &&
-           command->id != COMMAND_DEL && command->id != COMMAND_UNLINK && needs_values(context);
+           command->id != COMMAND_DELEX && command->id != COMMAND_DELIFEQ && needs_values(context);
 }
 
 static uint64_t weight_of(const struct command_context *context, const struct item *item)

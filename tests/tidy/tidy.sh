@@ -287,6 +287,13 @@ rule_fault_codes_have_a_row_and_a_test() {
     python3 tests/tidy/faults.py 2>&1
 }
 
+# Lower the limit when the number falls. A new command gets a trait (command_traits.h) instead.
+rule_few_lines_test_for_particular_commands() {
+    ids=$(sed -n 's/^\(SUB\)\{0,1\}COMMAND(\([A-Z_0-9]*\),.*/\2/p' src/command/table/*.h | paste -sd '|')
+    count=$(grep -rhE "((==|!=|case) |^ *)COMMAND_($ids)\b" src/client src/replica | wc -l)
+    [ "$count" -le 111 ] || echo "client and replica do so on $count lines; 111 is the limit"
+}
+
 # ---- Running them ----
 
 passed=0

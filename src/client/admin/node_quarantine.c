@@ -13,15 +13,7 @@
 
 static bool needs_state(const struct command *command)
 {
-    static const enum command_id ids[] = {
-        COMMAND_BGREWRITEAOF,  COMMAND_BGSAVE,         COMMAND_MIGRATE, COMMAND_PSYNC,
-        COMMAND_QUORUM_BACKUP, COMMAND_QUORUM_CHANGES, COMMAND_SAVE,    COMMAND_SYNC};
-    for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
-        if (command->id == ids[i]) {
-            return true;
-        }
-    }
-    return command->class != COMMAND_CLASS_NODE;
+    return command->class != COMMAND_CLASS_NODE || command_has(command, TRAIT_NEEDS_STATE);
 }
 
 const char *node_quarantine_find_refusal(const struct replica *replica,

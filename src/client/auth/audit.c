@@ -31,32 +31,12 @@ uint32_t audit_events(const struct executor *executor)
 
 /* ---- Which commands ---- */
 
-/* Of those for administrators: they change nothing, and monitoring asks for them all the time. A
- * new command is told unless it is named here. */
+/* Monitoring sends these administrative commands all the time. */
 static bool only_looks(const struct audit_act *act)
 {
-    static const enum command_id ids[] = {
-        COMMAND_CLIENT_LIST,
-        COMMAND_CONFIG_GET,
-        COMMAND_INFO,
-        COMMAND_LASTSAVE,
-        COMMAND_LATENCY_DOCTOR,
-        COMMAND_LATENCY_GRAPH,
-        COMMAND_LATENCY_HISTOGRAM,
-        COMMAND_LATENCY_HISTORY,
-        COMMAND_LATENCY_LATEST,
-        COMMAND_QUORUM_MEMBERS,
-        COMMAND_ROLE,
-        COMMAND_SLOWLOG_GET,
-        COMMAND_SLOWLOG_LEN,
-    };
-    for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
-        if (act->command->id == ids[i]) {
-            return true;
-        }
-    }
-    return act->command->id == COMMAND_ACL_LOG &&
-           (act->arguments_count != 3 || !slice_is_word(act->arguments[2], "reset"));
+    return command_has(act->command, TRAIT_ONLY_REPORTS) ||
+           (act->command->id == COMMAND_ACL_LOG &&
+            (act->arguments_count != 3 || !slice_is_word(act->arguments[2], "reset")));
 }
 
 static uint32_t look_up(const struct command *command)

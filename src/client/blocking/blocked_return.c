@@ -104,7 +104,7 @@ static bool keep(struct blocked *blocked, struct session *session, const struct 
 {
     const struct command_context *run = done->run;
     struct command_wait wait;
-    if (run->command->id == COMMAND_BLMOVE || run->command->id == COMMAND_BRPOPLPUSH ||
+    if (run->command->across == ACROSS_LIST_MOVE ||
         !command_wait_read(run->command, run->arguments, run->arguments_count, &wait) ||
         wait.type == VALUE_TYPE_STREAM) {
         return false;
@@ -132,7 +132,7 @@ static bool keep(struct blocked *blocked, struct session *session, const struct 
 static bool may_change(const struct lost_pop *pop, const struct command_context *run)
 {
     const struct command *command = run->command;
-    if ((command->flags & COMMAND_FLAG_BLOCKING) != 0 || command->id == COMMAND_PUBLISH) {
+    if ((command->flags & COMMAND_FLAG_BLOCKING) != 0 || command_has(command, TRAIT_BROADCAST)) {
         return false;
     }
     bool names_key = command->first_key == 0; /* transactions, scripts and FLUSHALL may */
@@ -157,7 +157,7 @@ void blocked_note_write(struct executor *executor, struct session *session,
     }
     /* XREADGROUP creates its consumer even if it finds nothing. */
     if ((run->command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
-        run->command->id != COMMAND_XREADGROUP &&
+        !command_has(run->command, TRAIT_CHANGES_GROUPS) &&
         (run->miss != COMMAND_MISS_NONE ||
          ((!is_open || is_unknown) && keep(executor->blocked, session, done)))) {
         return;

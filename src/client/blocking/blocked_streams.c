@@ -93,7 +93,7 @@ bool blocked_streams_ask_for_ids(struct session *session, const struct command_c
 {
     struct command_wait wait;
     bool has_dollar = false;
-    if (run->command->id != COMMAND_XREAD ||
+    if (!command_is_blocking_read(run->command) ||
         !command_wait_read(run->command, run->arguments, run->arguments_count, &wait)) {
         return false;
     }

@@ -71,7 +71,7 @@ static bool has_data(const struct session *session, const struct command *comman
                      const struct slice *arguments, uint32_t arguments_count)
 {
     struct keyspace *keyspace = replica_keyspace(session->executor->replica);
-    if (command->id == COMMAND_XREAD) {
+    if (command_is_blocking_read(command)) {
         return stream_wait_has_new(keyspace, session->database, arguments, arguments_count);
     }
     struct command_wait wait;

@@ -21,6 +21,7 @@
 
 struct view {
     struct session *session;
+    const struct slice *arguments;
     struct topology topology;
 };
 
@@ -176,8 +177,9 @@ static void reply_nodes(const struct view *view)
     buf_deinit(&text);
 }
 
-static void reply_replicas(const struct view *view, struct slice id)
+static void reply_replicas(const struct view *view)
 {
+    const struct slice id = view->arguments[2];
     struct reply *reply = &view->session->reply;
     const struct topology_shard *shard = NULL;
     for (uint32_t i = 0; i < view->topology.count; i++) {
@@ -289,8 +291,9 @@ static void reply_id(const struct view *view)
 
 /* Redis counts the other masters that report the node as failing. Here only the leader of the
  * node's own shard reports on it. */
-static void reply_failure_reports(const struct view *view, struct slice id)
+static void reply_failure_reports(const struct view *view)
 {
+    const struct slice id = view->arguments[2];
     for (uint32_t i = 0; i < view->topology.count; i++) {
         const struct topology_shard *shard = &view->topology.shards[i];
         for (uint32_t j = 0; j < shard->count; j++) {
@@ -308,7 +311,7 @@ static void reply_failure_reports(const struct view *view, struct slice id)
                        (int)(id.size < 128 ? id.size : 128), (const char *)id.bytes);
 }
 
-static void reply_cluster_help(struct session *session)
+static void reply_cluster_help(const struct view *view)
 {
     static const char *const lines[] = {
         "COUNT-FAILURE-REPORTS <node-id>",
@@ -341,82 +344,91 @@ static void reply_cluster_help(struct session *session)
         "SLOTS",
         "    Return the ranges of hash slots and the nodes that serve them.",
     };
-    node_reply_help(session, "CLUSTER", lines, sizeof(lines) / sizeof(lines[0]));
+    node_reply_help(view->session, "CLUSTER", lines, sizeof(lines) / sizeof(lines[0]));
 }
+
+static void reply_nothing_to_do(const struct view *view)
+{
+    reply_ok(&view->session->reply);
+}
+
+static void reply_slot_of_key(const struct view *view)
+{
+    reply_integer(&view->session->reply, hash_slot(view->arguments[2]));
+}
+
+static void reply_shard_id(const struct view *view)
+{
+    reply_bulk_string(&view->session->reply, view->topology.own->id);
+}
+
+/* What a node must have to answer truthfully. Each choice includes those before it. */
+enum knowledge { KNOWS_LEADER, KNOWS_NODES, KNOWS_SLOTS };
+
+static const struct answer {
+    void (*reply)(const struct view *view);
+    bool always_works;
+    enum knowledge needs;
+    node_command *walk; /* answers instead, in several turns */
+} answers[COMMAND_ID_COUNT] = {
+    [COMMAND_ASKING] = {reply_nothing_to_do, .always_works = true},
+    [COMMAND_CLUSTER_SAVECONFIG] = {reply_nothing_to_do, .always_works = true},
+    [COMMAND_CLUSTER_HELP] = {reply_cluster_help, .always_works = true},
+    [COMMAND_CLUSTER_INFO] = {reply_info, .always_works = true},
+    [COMMAND_CLUSTER_KEYSLOT] = {reply_slot_of_key, .always_works = true},
+    [COMMAND_CLUSTER_COUNT_FAILURE_REPORTS] = {reply_failure_reports, .needs = KNOWS_LEADER},
+    [COMMAND_CLUSTER_LINKS] = {reply_links, .needs = KNOWS_LEADER},
+    [COMMAND_CLUSTER_MYID] = {reply_id, .needs = KNOWS_LEADER},
+    [COMMAND_CLUSTER_MYSHARDID] = {reply_shard_id, .needs = KNOWS_LEADER},
+    [COMMAND_CLUSTER_NODES] = {reply_nodes, .needs = KNOWS_NODES},
+    [COMMAND_CLUSTER_REPLICAS] = {reply_replicas, .needs = KNOWS_NODES},
+    [COMMAND_CLUSTER_SLAVES] = {reply_replicas, .needs = KNOWS_NODES},
+    [COMMAND_CLUSTER_SHARDS] = {reply_shards, .needs = KNOWS_SLOTS},
+    [COMMAND_CLUSTER_SLOTS] = {reply_slots, .needs = KNOWS_SLOTS},
+    [COMMAND_CLUSTER_SLOT_STATS] = {.walk = node_slot_stats},
+    [COMMAND_CLUSTER_COUNTKEYSINSLOT] = {.walk = node_slot_keys},
+    [COMMAND_CLUSTER_GETKEYSINSLOT] = {.walk = node_slot_keys},
+};
 
 /* The error reply of a node that cannot answer truthfully, or NULL. Some clients forget all nodes
  * but those in the reply, and would be lost with this one. After an error they ask another. */
-static const char *find_refusal(const struct view *view, enum command_id id)
+static const char *find_refusal(const struct replica *replica, enum knowledge needs)
 {
-    const struct replica *replica = view->session->executor->replica;
-    if (id == COMMAND_CLUSTER_INFO || id == COMMAND_CLUSTER_KEYSLOT || id == COMMAND_CLUSTER_HELP) {
-        return NULL;
-    }
-    bool maps_slots = id == COMMAND_CLUSTER_SLOTS || id == COMMAND_CLUSTER_SHARDS;
-    bool lists_nodes = maps_slots || id == COMMAND_CLUSTER_NODES ||
-                       id == COMMAND_CLUSTER_REPLICAS || id == COMMAND_CLUSTER_SLAVES;
     if (replica_last_leader(replica) == RAFT_ID_NONE ||
-        (maps_slots && replica_is_stranded(replica))) {
+        (needs == KNOWS_SLOTS && replica_is_stranded(replica))) {
         return ERROR_NO_LEADER;
     }
-    return lists_nodes && replica_lacks_data(replica) ? ERROR_LOADING : NULL;
+    return needs >= KNOWS_NODES && replica_lacks_data(replica) ? ERROR_LOADING : NULL;
 }
 
 /* False: there is no such subcommand here. */
 static bool answer(struct session *session, enum command_id id, const struct slice *arguments)
 {
-    struct view view = {.session = session};
-    bool is_known = true;
-    topology_look(session->executor->replica, session->has_tls, &view.topology);
-    const char *refusal = find_refusal(&view, id);
-    if (id == COMMAND_ASKING || id == COMMAND_CLUSTER_SAVECONFIG) {
-        reply_ok(&session->reply);
-    } else if (refusal != NULL) {
+    struct replica *replica = session->executor->replica;
+    const struct answer *row = &answers[id];
+    const char *refusal = row->always_works ? NULL : find_refusal(replica, row->needs);
+    if (refusal != NULL) {
         reply_error(&session->reply, refusal);
-    } else if (id == COMMAND_CLUSTER_COUNT_FAILURE_REPORTS) {
-        reply_failure_reports(&view, arguments[2]);
-    } else if (id == COMMAND_CLUSTER_HELP) {
-        reply_cluster_help(session);
-    } else if (id == COMMAND_CLUSTER_INFO) {
-        reply_info(&view);
-    } else if (id == COMMAND_CLUSTER_KEYSLOT) {
-        reply_integer(&session->reply, hash_slot(arguments[2]));
-    } else if (id == COMMAND_CLUSTER_LINKS) {
-        reply_links(&view);
-    } else if (id == COMMAND_CLUSTER_MYID) {
-        reply_id(&view);
-    } else if (id == COMMAND_CLUSTER_MYSHARDID) {
-        reply_bulk_string(&session->reply, view.topology.own->id);
-    } else if (id == COMMAND_CLUSTER_NODES) {
-        reply_nodes(&view);
-    } else if (id == COMMAND_CLUSTER_REPLICAS || id == COMMAND_CLUSTER_SLAVES) {
-        reply_replicas(&view, arguments[2]);
-    } else if (id == COMMAND_CLUSTER_SHARDS) {
-        reply_shards(&view);
-    } else if (id == COMMAND_CLUSTER_SLOTS) {
-        reply_slots(&view);
-    } else {
-        is_known = false;
+    } else if (row->reply != NULL) {
+        struct view view = {.session = session, .arguments = arguments};
+        topology_look(replica, session->has_tls, &view.topology);
+        row->reply(&view);
+        topology_deinit(&view.topology);
     }
-    topology_deinit(&view.topology);
-    return is_known;
+    return refusal != NULL || row->reply != NULL;
 }
 
 enum execute_result node_cluster(struct session *session, const struct slice *arguments,
                                  uint32_t arguments_count)
 {
     const struct command *command = command_lookup_words(arguments, arguments_count);
-    bool is_of_stats = command->id == COMMAND_CLUSTER_SLOT_STATS;
+    node_command *walk = answers[command->id].walk;
     /* Shards have slots to balance, whichever kind of client they serve. */
-    if (is_of_stats && shards_state(session->executor->replica)->standing == SHARD_MEMBER) {
-        return node_slot_stats(session, arguments, arguments_count);
-    }
-    bool is_of_keys = is_of_stats || command->id == COMMAND_CLUSTER_COUNTKEYSINSLOT ||
-                      command->id == COMMAND_CLUSTER_GETKEYSINSLOT;
-    if (is_of_keys &&
-        (node_is_in_cluster_mode(session) || session_waits_for(session, WAIT_SLOT_WALK))) {
-        return (is_of_stats ? node_slot_stats : node_slot_keys)(session, arguments,
-                                                                arguments_count);
+    const bool is_for_balance = walk == node_slot_stats &&
+                                shards_state(session->executor->replica)->standing == SHARD_MEMBER;
+    if (walk != NULL && (is_for_balance || node_is_in_cluster_mode(session) ||
+                         session_waits_for(session, WAIT_SLOT_WALK))) {
+        return walk(session, arguments, arguments_count);
     }
     if (!node_is_in_cluster_mode(session)) {
         reply_error(&session->reply, "ERR This instance has cluster support disabled");

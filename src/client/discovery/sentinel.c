@@ -297,37 +297,6 @@ static void info(struct session *session)
     buf_deinit(&text);
 }
 
-/* Commands about the connection, which client libraries send to both ports. */
-static bool is_shared(const struct command *command)
-{
-    static const enum command_id ids[] = {
-        COMMAND_AUTH,
-        COMMAND_CLIENT_GETNAME,
-        COMMAND_CLIENT_HELP,
-        COMMAND_CLIENT_ID,
-        COMMAND_CLIENT_INFO,
-        COMMAND_CLIENT_SETINFO,
-        COMMAND_CLIENT_SETNAME,
-        COMMAND_HELLO,
-        COMMAND_PING,
-        COMMAND_PSUBSCRIBE,
-        COMMAND_PUNSUBSCRIBE,
-        COMMAND_QUIT,
-        COMMAND_RESET,
-        COMMAND_SUBSCRIBE,
-        COMMAND_UNSUBSCRIBE,
-        COMMAND_CLIENT_NO_EVICT,
-        COMMAND_CLIENT_NO_TOUCH,
-        COMMAND_CLIENT_TRACKING,
-    };
-    for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
-        if (command->id == ids[i]) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void refuse_unknown(struct session *session, struct slice name)
 {
     reply_error_format(&session->reply,
@@ -357,7 +326,7 @@ enum execute_result sentinel_execute(struct session *session, const struct slice
         role(session);
     } else if (command->id == COMMAND_INFO) {
         info(session);
-    } else if (!is_shared(command)) {
+    } else if (!command_has(command, TRAIT_ON_SENTINEL)) {
         refuse_unknown(session,
                        command->container != NULL ? slice_of_string(command->name) : arguments[0]);
     } else if (command_resolve(arguments, arguments_count, &session->reply) != NULL) {

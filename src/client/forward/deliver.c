@@ -33,11 +33,11 @@ static void put_reply(struct session *session, const struct command_context *run
                       struct slice reply)
 {
     struct executor *executor = session->executor;
-    enum command_id id = run->command->id;
-    if ((id == COMMAND_PUBLISH || id == COMMAND_SPUBLISH) && reply.bytes[0] == ':') {
+    if (command_has(run->command, TRAIT_PUBLISHES) && reply.bytes[0] == ':') {
         reply_integer(&session->reply,
                       (int64_t)pubsub_receivers(executor->pubsub, executor->fanout,
-                                                id == COMMAND_SPUBLISH, run->arguments[1]));
+                                                command_has(run->command, TRAIT_SHARD_CHANNEL),
+                                                run->arguments[1]));
     } else {
         buf_append_slice(&session->output, reply);
     }

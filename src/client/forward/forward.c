@@ -37,7 +37,7 @@ static bool reads_locally(const struct session *session, const struct command *c
                           const struct slice *arguments, uint32_t arguments_count)
 {
     if (!session->is_local_reader || session->least_index != 0 || session->transaction->is_open ||
-        command->class != COMMAND_CLASS_READ || command->id == COMMAND_WATCH ||
+        command->class != COMMAND_CLASS_READ || command_has(command, TRAIT_ONLY_NOTES_KEYS) ||
         (command->flags & COMMAND_FLAG_BLOCKING) != 0) {
         return false;
     }
@@ -78,7 +78,7 @@ bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count)
 {
     if (definitions_are_changed_by(command)) { /* a cluster client's numbers belong to its shard */
-        return command->id != COMMAND_SCRIPT_LOAD &&
+        return definitions_need_first_shard(command) &&
                (forward_is_on(session) ||
                 (!session->numbering->is_on && definitions_are_shared(session->executor->replica)));
     }
@@ -88,8 +88,7 @@ bool forward_takes(const struct session *session, const struct command *command,
     if (command->across == ACROSS_FIRST_SHARD) { /* also for a cluster client */
         return definitions_are_shared(session->executor->replica) || forward_is_on(session);
     }
-    if (command_is_query(command) ||
-        (command->id == COMMAND_EXEC && session->transaction->has_searches)) {
+    if (command_is_query(command) || transaction_searches(session, command)) {
         return forward_searches(session);
     }
     if (command_uses_cursor(command)) {
@@ -227,10 +226,8 @@ void forward_push(struct session *session, const struct admitted *given,
                                 .waiter = *waiter,
                                 .number = is_numbered ? session->numbering->next : 0,
                                 .is_no_touch = session->is_no_touch,
-                                .has_searches = command->id == COMMAND_EXEC &&
-                                                session->transaction->has_searches};
-    item.only_reads = command->id == COMMAND_EXEC ? !session->transaction->may_write
-                                                  : command->class == COMMAND_CLASS_READ;
+                                .has_searches = transaction_searches(session, command)};
+    item.only_reads = transaction_only_reads(session, command);
     /* On lent values, it runs with this node's copy of the script. */
     item.has_escaped = session->forwarding->has_unshared_script &&
                        shard_identity_heard_at_level_5(session->executor->replica);
@@ -257,8 +254,7 @@ void forward_push(struct session *session, const struct admitted *given,
     enqueue(session, item, &logged);
     buf_deinit(&watches);
     session_push_write(session);
-    session->is_unsettled |=
-        given->may_block || command->id == COMMAND_WATCH || command->id == COMMAND_CLIENT_SESSION;
+    session->is_unsettled |= given->may_block || command_has(command, TRAIT_UNSETTLES);
 }
 
 bool forward_takes_over(struct session *session, const struct command_context *run,

@@ -94,7 +94,7 @@ static uint32_t classes_of_command(const struct session *session, const struct c
     if (!forward_is_on(session)) {
         return 0;
     }
-    if (command->id == COMMAND_SSUBSCRIBE) {
+    if (command_has(command, TRAIT_SHARD_CHANNEL)) {
         return NOTIFY_SHARD_MESSAGE;
     }
     if (command->id == COMMAND_CLIENT_TRACKING) {
@@ -112,10 +112,7 @@ bool forward_events_hold(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count)
 {
     struct executor *executor = session->executor;
-    enum command_id id = command->id;
-    bool listens = id == COMMAND_SUBSCRIBE || id == COMMAND_PSUBSCRIBE ||
-                   id == COMMAND_SSUBSCRIBE || id == COMMAND_CLIENT_TRACKING ||
-                   id == COMMAND_CONFIG_SET;
+    const bool listens = command_has(command, TRAIT_MAY_WANT_EVENTS);
     /* A command that waits for something else has passed already. */
     if (!listens || (session_waits(session) && !session_waits_for(session, WAIT_EVENTS))) {
         return false;

@@ -164,9 +164,7 @@ bool run_is_first_key_empty(struct run *run);
 
 /* ---- run_define.c ---- */
 
-/* Whether only shard 0 may run the command. */
-bool run_is_definition(const struct command *command);
-/* The same within a transaction, where SCRIPT LOAD goes to shard 0 too unless that is down. */
+/* Whether shard 0 must run a part of a transaction. So must SCRIPT LOAD, unless it is down. */
 bool run_is_definition_part(const struct run *run, const struct command *part);
 
 /* The following concern the next command of a transaction. Each walk over the commands calls

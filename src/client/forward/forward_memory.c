@@ -7,6 +7,7 @@
 #include "command/command_slots.h"
 #include "command/command_values.h"
 #include "replica/resources/memory_guard.h"
+#include "replica/shard/definitions.h"
 
 /* A write has a copy in the queue, the plan, the call, the batch, the assembly, the log entry and
  * the value. A write for one shard frees its plan at once. If that is another shard, two copies of
@@ -79,7 +80,8 @@ static uint8_t count_copies(const struct forwarding *own)
     struct executor *executor = own->session->executor;
     const struct command *command = forward_item_at(own, 0)->command;
     const uint32_t place = command->id == COMMAND_EXEC ? PLACE_ANY : forward_find_first_place(own);
-    if (place >= LIMIT_SHARDS || command_uses_other_keys(command) || run_is_definition(command)) {
+    if (place >= LIMIT_SHARDS || command_uses_other_keys(command) ||
+        definitions_need_first_shard(command)) {
         return COPIES;
     }
     return place == shards_state(executor->replica)->number ? OWN_SHARD_COPIES : OTHER_SHARD_COPIES;

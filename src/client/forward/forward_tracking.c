@@ -126,7 +126,7 @@ static void gather_keys(struct forwarder *forwarder, const struct command *comma
         bytes_put_slice(&forwarder->read_keys, key);
     }
     /* Only SORT's shard knows which keys its patterns name, so its reply must not be cached. */
-    bool is_sort = command->id == COMMAND_SORT || command->id == COMMAND_SORT_RO;
+    bool is_sort = command_has(command, TRAIT_USES_OTHER_KEYS);
     for (uint32_t i = 2; is_sort && i < arguments_count; i++) {
         forwarder->has_read_patterns |=
             arguments[i].size > 0 && memchr(arguments[i].bytes, '*', arguments[i].size) != NULL;

@@ -107,9 +107,8 @@ static enum command_miss find_miss(const struct completion *done)
  * unless a later event brings another try. */
 static bool blames_source(const struct blocked_client *client)
 {
-    enum command_id id = client->command->id;
     const struct blocked_key *source = client->tried->key;
-    return (id != COMMAND_BLMOVE && id != COMMAND_BRPOPLPUSH) || source->supplies[0].count == 0 ||
+    return client->command->across != ACROSS_LIST_MOVE || source->supplies[0].count == 0 ||
            source->events != client->tried_events;
 }
 

@@ -59,7 +59,9 @@ static uint32_t survey_keys(const struct run *run, struct item_survey *survey,
     }
     survey->item.has_script |= is_wide;
     survey->item.needs_own_commit |= is_wide || command_names_index_and_keys(command);
-    survey->item.is_lendable &= place != PLACE_ANY || is_wide || command->id == COMMAND_PUBLISH;
+    survey->item.is_lendable &=
+        place != PLACE_ANY || is_wide ||
+        (command_has(command, TRAIT_PUBLISHES) && command_has(command, TRAIT_BROADCAST));
     survey->needs_lending |= place == PLACE_SEVERAL && command->across != ACROSS_SPLIT;
     return place;
 }
@@ -85,7 +87,7 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
     bool may_amplify = false;
     survey->item.is_read = true;
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
-        if (part->id == COMMAND_HELLO || part->across == ACROSS_ALL_SHARDS ||
+        if (command_has(part, TRAIT_SETS_PROTOCOL) || part->across == ACROSS_ALL_SHARDS ||
             definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD) {
             return ITEM_ALONE;
         }
@@ -124,7 +126,7 @@ static enum item_kind survey_command(const struct run *run, struct item_survey *
         return ITEM_ALONE;
     }
     survey->item.is_read = command->class == COMMAND_CLASS_READ;
-    if (run_is_definition(command) || command->across == ACROSS_FIRST_SHARD) {
+    if (definitions_need_first_shard(command) || command->across == ACROSS_FIRST_SHARD) {
         survey->place = survey->item.shard = SHARD_FIRST;
         survey->item.is_lendable = false;
         survey->item.needs_own_commit = true;
@@ -200,7 +202,7 @@ static bool grow(struct prefix *prefix, bool fits)
 /* A script that only reads is not logged, and a command that waits holds up the later ones. */
 static bool runs_alone(const struct forward_item *item)
 {
-    return item->waiter.may_block || item->is_own || run_is_definition(item->command) ||
+    return item->waiter.may_block || item->is_own || definitions_need_first_shard(item->command) ||
            (item->command->class == COMMAND_CLASS_READ && command_uses_other_keys(item->command));
 }
 

@@ -11,16 +11,11 @@
 #include "replica/shard/definitions.h"
 #include "replica/shard/definitions_preview.h"
 
-bool run_is_definition(const struct command *command)
-{
-    return definitions_are_changed_by(command) && command->id != COMMAND_SCRIPT_LOAD;
-}
-
 /* ---- Within a transaction ---- */
 
 bool run_is_definition_part(const struct run *run, const struct command *part)
 {
-    return run_is_definition(part) ||
+    return definitions_need_first_shard(part) ||
            (definitions_are_changed_by(part) && !run_is_confined(run) &&
             (run_is_lent(run) || calls_can_reach(run->replica, SHARD_FIRST)));
 }
@@ -59,7 +54,7 @@ struct keyspace *run_define_library(const struct run *run, const struct command 
     if (run->definitions.preview != NULL) {
         return definitions_preview_library(run->definitions.preview, &given);
     }
-    const bool is_by_digest = part->id == COMMAND_EVALSHA || part->id == COMMAND_EVALSHA_RO;
+    const bool is_by_digest = command_has(part, TRAIT_SCRIPT_DIGEST);
     struct keyspace *evaluated =
         is_by_digest ? definitions_find_evaluated_library(run->replica, arguments->slices[1])
                      : NULL;

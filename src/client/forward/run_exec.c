@@ -58,7 +58,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
     struct bytes_reader parts = bytes_reader_of(commands);
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
         if (part->class == COMMAND_CLASS_NODE) {
-            run->is_read &= part->id != COMMAND_HELLO; /* only a logged EXEC can follow it */
+            /* Only a logged EXEC can follow a change of the protocol. */
+            run->is_read &= !command_has(part, TRAIT_SETS_PROTOCOL);
             continue;
         }
         if (is_searched_first(run, part)) {
@@ -193,7 +194,7 @@ static void add_part(struct run *run, const struct command *part,
                      const struct command_arguments *arguments)
 {
     if (part->class == COMMAND_CLASS_NODE) { /* it runs when the client is answered */
-        run->has_node_parts |= part->id != COMMAND_SELECT && part->id != COMMAND_UNWATCH;
+        run->has_node_parts |= !command_has(part, TRAIT_ENDS_WITH_EXEC);
         run->planning.protocol = transaction_protocol_after(
             part, arguments->slices, arguments->count, run->planning.protocol);
         run_add_local_step(run, SLICE_LITERAL("+OK\r\n"));

@@ -221,7 +221,7 @@ void run_lend_widen(struct run *run)
     }
     add_reach(run);
     const bool wants_values =
-        needs_all && forward_item_at(forwarding, 0)->command->id != COMMAND_JSON_MSET;
+        needs_all && !command_has(forward_item_at(forwarding, 0)->command, TRAIT_DIVISIBLE);
     run->lent.call_flags = CALL_LENDS_KEYS | (run->has_rounds ? CALL_LENDS_STUBS : 0) |
                            (run->has_rounds && !wants_values ? CALL_LENDS_SMALL : 0) |
                            (run->has_rounds && !tries->may_replace ? CALL_SPARES_MOVES : 0);

@@ -2,6 +2,7 @@
 #include "client/forward/run_cut.h"
 #include "client/forward/run_lend.h"
 #include "command/meter.h"
+#include "replica/shard/definitions.h"
 
 typedef void command_planner(struct run *run, struct share *share, const struct command *command,
                              const struct command_arguments *arguments);
@@ -44,7 +45,7 @@ static void add_whole(struct run *run, const struct cut_item *item, uint32_t cla
         run->checks_users = true;
     }
     share->command_flags |= queued->waiter.flags;
-    run->definitions.are_changed |= run_is_definition(queued->command);
+    run->definitions.are_changed |= definitions_need_first_shard(queued->command);
     buf_append_slice(&share->commands, forward_item_command(forwarding, item->at));
     (void)run_add_step(run, MERGE_FIRST);
     run_note_piece(run, share);

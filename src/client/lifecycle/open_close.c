@@ -231,20 +231,6 @@ bool session_is_blocked(const struct session *session)
     return blocked_is_parked(session);
 }
 
-static char type_of_reply(const struct session *session, const struct command_context *query)
-{
-    if (session->reply.protocol == REPLY_RESP2 || query->command->id == COMMAND_FT_CURSOR_READ) {
-        return '*';
-    }
-    for (uint32_t i = 3; query->command->id == COMMAND_FT_AGGREGATE && i < query->arguments_count;
-         i++) {
-        if (slice_is_word(query->arguments[i], "withcursor")) {
-            return '*';
-        }
-    }
-    return query->command->id == COMMAND_FT_TAGVALS ? '~' : '%';
-}
-
 char session_expected_type(struct session *session)
 {
     struct command_context query;
@@ -260,7 +246,7 @@ char session_expected_type(struct session *session)
     } else if (!forward_describe_query(session, &query)) {
         return 0;
     }
-    return type_of_reply(session, &query);
+    return command_query_reply_type(session->reply.protocol, &query);
 }
 
 bool session_is_subscriber(const struct session *session)

@@ -247,14 +247,9 @@ void pubsub_leave(struct session *session)
 
 bool pubsub_refuses(const struct session *session, const struct command *command, char *error)
 {
-    static const enum command_id allowed[] = {
-        COMMAND_SUBSCRIBE,   COMMAND_PSUBSCRIBE,   COMMAND_SSUBSCRIBE,
-        COMMAND_UNSUBSCRIBE, COMMAND_PUNSUBSCRIBE, COMMAND_SUNSUBSCRIBE,
-        COMMAND_PING,        COMMAND_QUIT,         COMMAND_RESET};
-    bool is_refused = session->reply.protocol == REPLY_RESP2 && pubsub_listens(session);
-    for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]) && is_refused; i++) {
-        is_refused = command->id != allowed[i];
-    }
+    const bool is_refused =
+        session->reply.protocol == REPLY_RESP2 && pubsub_listens(session) &&
+        !command_has(command, TRAIT_SUBSCRIBES | TRAIT_UNSUBSCRIBES | TRAIT_WHILE_SUBSCRIBED);
     if (is_refused) {
         (void)snprintf(error, PUBSUB_REFUSAL_BYTES,
                        "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / "

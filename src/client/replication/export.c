@@ -111,10 +111,10 @@ void export_end_unit(struct executor *executor)
 
 void export_note_message(struct export *export, const struct command_context *run)
 {
-    enum command_id id = run->command->id;
     if (export->is_on && run->denial.reason == ACL_ALLOWED &&
-        (id == COMMAND_PUBLISH || id == COMMAND_SPUBLISH)) {
-        effects_add_message(&export->effects, id == COMMAND_PUBLISH ? "PUBLISH" : "SPUBLISH",
+        command_has(run->command, TRAIT_PUBLISHES)) {
+        effects_add_message(&export->effects,
+                            command_has(run->command, TRAIT_SHARD_CHANNEL) ? "SPUBLISH" : "PUBLISH",
                             run->arguments[1], run->arguments[2]);
     }
 }

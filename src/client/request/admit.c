@@ -82,8 +82,7 @@ static bool admit_data(struct session *session, const struct admitted *admitted,
     }
     /* The shards that get calls check their own memory and disks. This node may be in one of them,
      * and then applies the write too. */
-    return (command->id == COMMAND_EXEC ? !session->transaction->may_write
-                                        : command->class != COMMAND_CLASS_WRITE) ||
+    return command->class == COMMAND_CLASS_NODE || transaction_only_reads(session, command) ||
            cold_reads_admit_write(session, admitted, result);
 }
 
@@ -97,7 +96,7 @@ static struct waiter take_waiter(struct session *session, const struct admitted 
                            .is_silent = session_take_silence(session),
                            .has_caching = session->tracking->next_has_caching,
                            .may_block = admitted->may_block,
-                           .notes_keys = admitted->command->id == COMMAND_WATCH,
+                           .notes_keys = command_has(admitted->command, TRAIT_ONLY_NOTES_KEYS),
                            .selects = session->selecting_write > session->writes_taken,
                            .selected_database = (uint8_t)session->transaction->database};
 }
@@ -109,7 +108,7 @@ static enum execute_result execute(struct session *session, const struct admitte
         return node_execute(session, admitted);
     }
     const struct waiter waiter = take_waiter(session, admitted);
-    session->changes_users |= pipeline_changes_users(admitted->command);
+    session->changes_users |= command_has(admitted->command, TRAIT_CHANGES_USERS);
     if (transport == TRANSPORT_DIRECT) {
         direct_execute(session, admitted, &waiter);
     } else {

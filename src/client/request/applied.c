@@ -149,7 +149,7 @@ static void end_command(void *context, struct applied_command *command)
         trace_end(executor, run);
     }
     export_note_message(executor->export, run);
-    if (run->command->id == COMMAND_PUBLISH && shards_has_run(executor->replica, command)) {
+    if (command_has(run->command, TRAIT_PUBLISHES) && shards_has_run(executor->replica, command)) {
         routing_note_message(executor, run);
     }
     if (session != NULL) {
@@ -322,7 +322,8 @@ static void give_up(void *context, const struct waiter *waiters, uint32_t waiter
         if (waiters[i].client == NULL) {
             continue;
         }
-        if (waiters[i].command_id == COMMAND_XREAD && outcome != AUDIENCE_LEAVES) {
+        if (command_is_blocking_read(command_by_id(waiters[i].command_id)) &&
+            outcome != AUDIENCE_LEAVES) {
             /* A read has no effect, whatever becomes of its entry. */
             give_up_one(executor, &waiters[i], AUDIENCE_NOT_DONE,
                         refusal_find_reason(executor->replica));

@@ -171,23 +171,14 @@ static bool check_queue(struct offer *offer)
            pipeline_admits(offer->session, offer->command, offer->arguments_count) || hold(offer);
 }
 
-static bool brings_password(const struct offer *offer)
-{
-    const enum command_id id = offer->command == NULL ? COMMAND_ID_COUNT : offer->command->id;
-    for (uint32_t i = 2; id == COMMAND_HELLO && i < offer->arguments_count; i += 2) {
-        if (slice_is_word(offer->arguments[i], "auth")) {
-            return true;
-        }
-    }
-    return id == COMMAND_AUTH;
-}
-
 /* requirepass works before the node has its users, so a password does not wait for them here. */
 static bool check_certificate(struct offer *offer)
 {
     struct session *session = offer->session;
     if (!certificate_login_is_pending(session) ||
-        (brings_password(offer) && certificate_login_lacks_users(session->executor))) {
+        ((offer->command != NULL &&
+          command_logs_in(offer->command, offer->arguments, offer->arguments_count)) &&
+         certificate_login_lacks_users(session->executor))) {
         return true;
     }
     const enum password_verdict verdict = certificate_login_continue(session);
@@ -388,7 +379,7 @@ static bool check_protocol(struct offer *offer)
 static bool check_definitions(struct offer *offer)
 {
     struct session *session = offer->session;
-    if (!definitions_are_changed_by(offer->command) || offer->command->id == COMMAND_SCRIPT_LOAD) {
+    if (!definitions_need_first_shard(offer->command)) {
         return true;
     }
     if (definitions_are_awaited(replica_of(offer))) {

@@ -216,7 +216,7 @@ bool session_look_ahead(struct session *session, const struct slice *arguments,
                                     .arguments_count = arguments_count};
     /* SORT takes too long to find its values for many commands at once. */
     return request.command == NULL || request.command->class == COMMAND_CLASS_NODE ||
-           request.command->id == COMMAND_SORT || request.command->id == COMMAND_SORT_RO ||
+           command_has(request.command, TRAIT_USES_OTHER_KEYS) ||
            !command_accepts_count(request.command, arguments_count) ||
            want(session, &request, arguments, (struct value_request){.rank = LOAD_AHEAD}).worst !=
                WANTED_LATER;

@@ -70,7 +70,7 @@ static bool is_held_up_at(const struct blocked_client *client, struct slice key)
 
 static bool is_held_up(const struct blocked_client *client, const struct blocked_key *key)
 {
-    bool moves = client->command->id == COMMAND_BLMOVE || client->command->id == COMMAND_BRPOPLPUSH;
+    bool moves = client->command->across == ACROSS_LIST_MOVE;
     return is_held_up_at(client, blocked_key_name(key)) ||
            (moves && is_held_up_at(client, client->arguments[2]));
 }

@@ -31,27 +31,13 @@ enum confirmation { CONFIRMATION_WAITS, CONFIRMATION_DONE, CONFIRMATION_FAILED }
 static bool shows_modules(const struct command *command, const struct slice *arguments,
                           uint32_t arguments_count)
 {
-    switch ((int)command->id) {
-    case COMMAND_HELLO:
-    case COMMAND_MODULE_LIST:
-    case COMMAND_COMMAND:
-    case COMMAND_COMMAND_COUNT:
-    case COMMAND_COMMAND_DOCS:
-    case COMMAND_COMMAND_GETKEYS:
-    case COMMAND_COMMAND_GETKEYSANDFLAGS:
-    case COMMAND_COMMAND_INFO:
-    case COMMAND_COMMAND_LIST:
-        return true;
-    case COMMAND_INFO: /* only if it names the section, because monitoring must not wait */
-        for (uint32_t i = 1; i < arguments_count; i++) {
-            if (slice_is_word(arguments[i], "modules")) {
-                return true;
-            }
+    /* INFO counts only if it names the section, because monitoring must not wait. */
+    for (uint32_t i = 1; command->id == COMMAND_INFO && i < arguments_count; i++) {
+        if (slice_is_word(arguments[i], "modules")) {
+            return true;
         }
-        return false;
-    default:
-        return false;
     }
+    return command_has(command, TRAIT_SHOWS_MODULES);
 }
 
 static bool asks_first_shard(const struct replica *replica)

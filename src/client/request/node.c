@@ -90,9 +90,8 @@ static void queue_node(struct session *session, struct request *request,
 {
     const struct command *command = request->command;
     if (pipeline_rule(session, command, request->arguments_count) == PIPELINE_IN_TURN) {
-        session->is_inspected |= pipeline_inspects_session(command);
-        session->is_renamed |=
-            command->id == COMMAND_CLIENT_SETNAME || command->id == COMMAND_CLIENT_SETINFO;
+        session->is_inspected |= command_has(command, TRAIT_SHOWS_CLIENTS);
+        session->is_renamed |= command_has(command, TRAIT_NAMES_CLIENT);
         session_push(session, request, arguments, slice_of(NULL, 0));
         return;
     }

@@ -9,12 +9,6 @@
 /* A client is held back while its queue takes this many bytes. */
 enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
 
-static bool changes_subscriptions(enum command_id id)
-{
-    return id == COMMAND_SUBSCRIBE || id == COMMAND_PSUBSCRIBE || id == COMMAND_SSUBSCRIBE ||
-           id == COMMAND_UNSUBSCRIBE || id == COMMAND_PUNSUBSCRIBE || id == COMMAND_SUNSUBSCRIBE;
-}
-
 enum pipeline_rule pipeline_rule(const struct session *session, const struct command *command,
                                  uint32_t arguments_count)
 {
@@ -27,7 +21,8 @@ enum pipeline_rule pipeline_rule(const struct session *session, const struct com
     if (command->id == COMMAND_INFO && forward_is_on(session)) { /* it asks the other shards */
         return PIPELINE_WAITS;
     }
-    if (changes_subscriptions(command->id)) { /* a RESP2 subscriber may send few commands */
+    /* A subscriber may send few commands in RESP2. */
+    if (command_has(command, TRAIT_SUBSCRIBES | TRAIT_UNSUBSCRIBES)) {
         return session->reply.protocol == REPLY_RESP3 ? PIPELINE_IN_TURN : PIPELINE_WAITS;
     }
     /* A handler, as that of ECHO, cannot reach the session. */
@@ -71,11 +66,6 @@ bool pipeline_admits(const struct session *session, const struct command *comman
     }
     enum pipeline_rule rule = pipeline_rule(session, command, arguments_count);
     return rule == PIPELINE_IN_TURN || (rule == PIPELINE_AHEAD && !session->is_inspected);
-}
-
-bool pipeline_inspects_session(const struct command *command)
-{
-    return command->id == COMMAND_CLIENT_INFO || command->id == COMMAND_CLIENT_LIST;
 }
 
 /* ---- Replies that are known ---- */

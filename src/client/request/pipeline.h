@@ -42,16 +42,6 @@ bool pipeline_admits(const struct session *session, const struct command *comman
 /* Whether the selected database depends on the outcome of an unanswered EXEC. */
 bool pipeline_awaits_database(const struct session *session);
 
-/* Whether a command reports what PIPELINE_AHEAD commands set. Those then wait for its reply. */
-bool pipeline_inspects_session(const struct command *command);
-
-/* Whether a write may change the permissions of its own client. */
-static inline bool pipeline_changes_users(const struct command *command)
-{
-    return command->id == COMMAND_ACL_SETUSER || command->id == COMMAND_ACL_DELUSER ||
-           command->id == COMMAND_QUORUM_USERS;
-}
-
 /* Takes a request for which request_has_reply holds. Its reply is in the output from start on, and
  * moves to the queue if earlier requests are unanswered. */
 void pipeline_take_reply(struct session *session, const struct request *request,

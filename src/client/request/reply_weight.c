@@ -39,15 +39,13 @@ static uint64_t weigh_node(const struct session *session, const struct command *
                            uint32_t arguments_count)
 {
     enum { LINE_BYTES = 512, REPORT_BYTES = 64 * 1024, TABLE_BYTES = 512 * 1024 };
-    enum command_id id = command->id;
-    if (id == COMMAND_CLIENT_LIST) {
+    if (command->id == COMMAND_CLIENT_LIST) {
         return (uint64_t)LINE_BYTES * session->executor->clients_count;
     }
-    if (id == COMMAND_COMMAND || id == COMMAND_COMMAND_DOCS || id == COMMAND_COMMAND_INFO) {
+    if (command_has(command, TRAIT_SHOWS_TABLE)) {
         return arguments_count <= 2 ? TABLE_BYTES : (uint64_t)LINE_BYTES * 8 * arguments_count;
     }
-    if (id == COMMAND_ACL_WHOAMI || id == COMMAND_CLUSTER_KEYSLOT || id == COMMAND_COMMAND_COUNT ||
-        id == COMMAND_COMMAND_GETKEYS || id == COMMAND_PUBSUB_NUMSUB) {
+    if (command_has(command, TRAIT_SHORT_REPLY)) {
         return LINE_BYTES;
     }
     if ((command->flags & COMMAND_FLAG_FAST) != 0) {
@@ -62,8 +60,7 @@ static bool tells_old_string(const struct command *command, const struct slice *
                              uint32_t arguments_count)
 {
     if (command->id != COMMAND_SET) {
-        return command->id == COMMAND_GETDEL || command->id == COMMAND_GETSET ||
-               command->id == COMMAND_GETEX;
+        return command_has(command, TRAIT_RETURNS_OLD_VALUE);
     }
     for (uint32_t i = 3; i < arguments_count; i++) {
         if (slice_is_word(arguments[i], "get")) {
@@ -130,7 +127,7 @@ uint64_t reply_weight_of(const struct session *session, const struct command *co
     if (command->class == COMMAND_CLASS_NODE) {
         return weigh_node(session, command, arguments_count);
     }
-    if (command->first_key <= 0 || command->id == COMMAND_WATCH) {
+    if (command->first_key <= 0 || command_has(command, TRAIT_ONLY_NOTES_KEYS)) {
         return 0;
     }
     uint32_t keys_end =

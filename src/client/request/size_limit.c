@@ -19,18 +19,6 @@
  * busy with one write. */
 enum { SEVERAL_BYTES_MAX = WRITE_TIME_BYTES_A_MS * RAFT_PATIENCE_MS_MAX };
 
-/* Redis allows these when memory is full, although they store their text. Small ones stay allowed
- * where that is safe: EVAL keeps only a few hundred scripts, and an operator must be able to
- * disable a user. */
-static bool stores_when_full(const struct command *command, const struct slice *arguments,
-                             uint64_t bytes)
-{
-    enum { SMALL_BYTES = 16 * 1024 };
-    return command->id == COMMAND_SCRIPT_LOAD ||
-           (command->id == COMMAND_EVAL && arguments[1].size > SMALL_BYTES) ||
-           (command->id == COMMAND_ACL_SETUSER && bytes > SMALL_BYTES);
-}
-
 uint64_t size_limit_count_bytes(const struct session *session, const struct command *command,
                                 const struct slice *arguments, uint32_t arguments_count)
 {
@@ -83,7 +71,7 @@ const char *size_limit_find_refusal(const struct session *session, const struct 
         }
     }
     const char *lack_of_memory = memory_guard_find_size_refusal(replica, bytes);
-    if (lack_of_memory == NULL && stores_when_full(command, arguments, bytes)) {
+    if (lack_of_memory == NULL && command_stores_text(command, arguments, bytes)) {
         lack_of_memory = memory_guard_find_overrun_refusal(replica);
     }
     if (lack_of_memory != NULL) {

@@ -31,35 +31,8 @@ static uint32_t needed_level(const struct session *session, const struct command
 
 static bool reaches_cluster(const struct session *session, const struct command *command)
 {
-    static const enum command_id node_commands[] = {COMMAND_ACL_LOAD,
-                                                    COMMAND_CLUSTER_FAILOVER,
-                                                    COMMAND_CLUSTER_FORGET,
-                                                    COMMAND_CLUSTER_MEET,
-                                                    COMMAND_MIGRATE,
-                                                    COMMAND_PSYNC,
-                                                    COMMAND_QUORUM_ADD,
-                                                    COMMAND_QUORUM_ADDRESSES,
-                                                    COMMAND_QUORUM_BACKUP,
-                                                    COMMAND_QUORUM_CHANGES,
-                                                    COMMAND_QUORUM_DEMOTE,
-                                                    COMMAND_QUORUM_PROMOTE,
-                                                    COMMAND_QUORUM_REMOVE,
-                                                    COMMAND_QUORUM_TRANSFER,
-                                                    COMMAND_SYNC,
-                                                    COMMAND_QUORUM_CANCEL_MOVE,
-                                                    COMMAND_QUORUM_MARK_DRAINED,
-                                                    COMMAND_QUORUM_MOVE_SLOTS,
-                                                    COMMAND_QUORUM_REBALANCE_LOCK,
-                                                    COMMAND_QUORUM_REMOVE_SHARD,
-                                                    COMMAND_QUORUM_REPLACE_SHARD,
-                                                    COMMAND_QUORUM_ADMIT_SHARD};
-    for (size_t i = 0; i < sizeof(node_commands) / sizeof(node_commands[0]); i++) {
-        if (command->id == node_commands[i]) {
-            return true;
-        }
-    }
     /* A local read sees a state in which no password was demanded. */
-    return command->class == COMMAND_CLASS_WRITE ||
+    return command_has(command, TRAIT_REACHES_CLUSTER) || command->class == COMMAND_CLASS_WRITE ||
            (command->class == COMMAND_CLASS_READ && !session->is_local_reader);
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/hash_slot.h"
 #include "base/min_max.h"
+#include "command/command_keys.h"
 #include "command/command_slots.h"
 
 static size_t kept_size(size_t size)
@@ -46,17 +47,6 @@ static void add_key(struct key_span *span, struct slice key)
     span->prefix_size = common;
 }
 
-/* The pattern of KEYS or SCAN; "*" if the command has none. */
-static struct slice find_pattern(const struct command *command, const struct slice *arguments,
-                                 uint32_t count)
-{
-    struct slice pattern = command->id == COMMAND_KEYS ? arguments[1] : SLICE_LITERAL("*");
-    for (uint32_t i = 2; command->id == COMMAND_SCAN && i + 1 < count; i += 2) {
-        pattern = slice_is_word(arguments[i], "match") ? arguments[i + 1] : pattern;
-    }
-    return pattern;
-}
-
 /* Unless a pattern has a hash tag, its slot is as arbitrary as those of the keys it stands for. */
 static void add_sort_patterns(struct key_span *span, const struct slice *arguments, uint32_t count)
 {
@@ -76,7 +66,7 @@ void key_span_add(struct key_span *span, const struct command *command,
                   const struct slice *arguments, uint32_t count)
 {
     if (command_concerns_all_keys(command)) {
-        struct slice pattern = find_pattern(command, arguments, count);
+        struct slice pattern = command_key_pattern(command, arguments, count);
         if (hash_slot_of_pattern(pattern) == HASH_SLOTS) {
             span->all_keys_command = command;
         }
@@ -90,7 +80,7 @@ void key_span_add(struct key_span *span, const struct command *command,
     for (struct slice key; command_slots_next(&walk, &key);) {
         add_key(span, key);
     }
-    if (command->id == COMMAND_SORT || command->id == COMMAND_SORT_RO) {
+    if (command_has(command, TRAIT_USES_OTHER_KEYS)) {
         add_sort_patterns(span, arguments, count);
     }
 }

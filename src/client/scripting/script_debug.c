@@ -52,14 +52,9 @@ enum execute_result node_script_debug(struct session *session, const struct slic
 
 /* ---- EVAL ---- */
 
-static bool is_eval(const struct command *command)
-{
-    return command->id == COMMAND_EVAL || command->id == COMMAND_EVAL_RO;
-}
-
 bool script_debug_takes(const struct session *session, const struct command *command)
 {
-    return session->debug_mode == SESSION_DEBUG_YES && is_eval(command);
+    return session->debug_mode == SESSION_DEBUG_YES && command_has(command, TRAIT_SCRIPT_TEXT);
 }
 
 const char *script_debug_find_refusal(const struct session *session, const struct command *command)
@@ -67,10 +62,10 @@ const char *script_debug_find_refusal(const struct session *session, const struc
     if (session->debug_mode == SESSION_DEBUG_NO) {
         return NULL;
     }
-    if (command->id == COMMAND_EVALSHA || command->id == COMMAND_EVALSHA_RO) {
+    if (command_has(command, TRAIT_SCRIPT_DIGEST)) {
         return "ERR Please use EVAL instead of EVALSHA for debugging";
     }
-    if (!is_eval(command)) {
+    if (!command_has(command, TRAIT_SCRIPT_TEXT)) {
         return NULL;
     }
     if (session->debug_mode == SESSION_DEBUG_REFUSED) {

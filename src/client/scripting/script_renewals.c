@@ -18,7 +18,7 @@ void script_renewals_deinit(struct script_renewals *renewals)
 void script_renewals_add(struct script_renewals *renewals, const struct command_context *read)
 {
     char digest[SCRIPT_DIGEST_BYTES];
-    if (read->command->id == COMMAND_EVALSHA_RO) {
+    if (command_has(read->command, TRAIT_SCRIPT_DIGEST)) {
         script_digest_fold(read->arguments[1].bytes, digest);
     } else {
         script_digest(read->arguments[1], digest);

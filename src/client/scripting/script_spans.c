@@ -43,7 +43,7 @@ struct spanning_script {
 
 static enum script_form form_of(enum command_id id)
 {
-    if (id == COMMAND_EVAL || id == COMMAND_EVAL_RO) {
+    if (command_has(command_by_id(id), TRAIT_SCRIPT_TEXT)) {
         return FORM_TEXT;
     }
     return command_id_calls_function(id) ? FORM_FUNCTION : FORM_DIGEST;

@@ -58,7 +58,7 @@ static void note_command(struct search *search, const struct command *command,
         note_key(search, key);
         search->must_wait |= search->wants_one_slot && slot != HASH_SLOTS && slot != hash_slot(key);
     }
-    if (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) {
+    if (command_has(command, TRAIT_FLUSHES)) {
         search->has_any |= calls_is_locked(search->replica, slice_of(NULL, 0));
         note_any_key(search);
     }
@@ -123,7 +123,7 @@ struct met_locks met_locks_find(const struct session *session, const struct comm
                             .wants_one_slot = node_is_in_cluster_mode(session)};
     if ((!calls_is_locked(search.replica, slice_of(NULL, 0)) &&
          !calls_was_locked(search.replica, HASH_SLOTS)) ||
-        command->id == COMMAND_WATCH) {
+        command_has(command, TRAIT_ONLY_NOTES_KEYS)) {
         return (struct met_locks){.has_any = false};
     }
     if (!transaction->is_open) {

@@ -91,7 +91,7 @@ bool routing_lacks_documents(const struct session *session, const struct command
 /* WATCH shows nothing of a locked key, and notices the change that the lock's owner makes. */
 static bool find_unserved(const struct command_context *read, uint32_t *slot)
 {
-    if (read->command->id != COMMAND_WATCH) {
+    if (!command_has(read->command, TRAIT_ONLY_NOTES_KEYS)) {
         return command_slots_find_unserved(read, slot);
     }
     for (uint32_t i = 1; i < read->arguments_count; i++) {
@@ -257,14 +257,12 @@ static bool is_outside(const struct replica *replica)
 /* Outside the cluster, these would seem to succeed for all shards, but concern none. */
 static bool needs_membership(const struct session *session, const struct command *command)
 {
-    enum command_id id = command->id;
     bool is_removed = shards_state(session->executor->replica)->standing == SHARD_REMOVED;
     /* Messages and scripts reach all shards, whichever kind of client sends them. */
-    bool is_always = id == COMMAND_PUBLISH || id == COMMAND_SUBSCRIBE || id == COMMAND_PSUBSCRIBE ||
-                     (id == COMMAND_SCRIPT_LOAD && is_removed);
-    bool is_if_plain = command_concerns_all_keys(command) || id == COMMAND_CLIENT_SESSION ||
-                       id == COMMAND_QUORUM_CHANGES || id == COMMAND_CLIENT_TRACKING ||
-                       id == COMMAND_QUORUM_FORGET_SESSIONS || id == COMMAND_QUORUM_PAUSE_EXPIRY;
+    bool is_always = command_has(command, TRAIT_BROADCAST) ||
+                     (command_has(command, TRAIT_ON_ANY_SHARD) && is_removed);
+    bool is_if_plain =
+        command_concerns_all_keys(command) || command_has(command, TRAIT_SPANS_SHARDS);
     /* A script without keys can still write one, and a shard with keys never joins. */
     return command_runs_script(command) ||
            (command_is_query(command) && session->routing != FORWARD_NEVER) ||
@@ -274,16 +272,8 @@ static bool needs_membership(const struct session *session, const struct command
 
 static bool uses_data(const struct command *command)
 {
-    static const enum command_id node_commands[] = {
-        COMMAND_CLIENT_SESSION, COMMAND_MIGRATE,       COMMAND_PSUBSCRIBE,
-        COMMAND_PSYNC,          COMMAND_QUORUM_BACKUP, COMMAND_QUORUM_CHANGES,
-        COMMAND_SSUBSCRIBE,     COMMAND_SUBSCRIBE,     COMMAND_SYNC};
-    for (size_t i = 0; i < sizeof(node_commands) / sizeof(node_commands[0]); i++) {
-        if (command->id == node_commands[i]) {
-            return true;
-        }
-    }
-    return command->class != COMMAND_CLASS_NODE || command->first_key > 0;
+    return command_has(command, TRAIT_USES_DATA) || command->class != COMMAND_CLASS_NODE ||
+           command->first_key > 0;
 }
 
 /* For a node that is not confirmed (shard_identity.h). A forwarded command waits in its call. */
@@ -383,7 +373,7 @@ enum routing_verdict routing_check(struct session *session, const struct command
 
 void routing_note_message(struct executor *executor, const struct command_context *run)
 {
-    if (run->command->id == COMMAND_PUBLISH && executor->applies_own_command &&
+    if (command_has(run->command, TRAIT_BROADCAST) && executor->applies_own_command &&
         run->denial.reason == ACL_ALLOWED) {
         const struct news news = {
             .kind = NEWS_MESSAGE, .key = run->arguments[1], .message = run->arguments[2]};

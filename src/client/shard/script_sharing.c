@@ -85,11 +85,6 @@ enum asked_outcome script_sharing_take(struct executor *executor, struct asked *
     return ASKED_DROPPED;
 }
 
-static bool is_eval(const struct command *command)
-{
-    return command->id == COMMAND_EVAL || command->id == COMMAND_EVAL_RO;
-}
-
 static void note_eval(struct session *session, const struct slice *arguments)
 {
     struct replica *replica = session->executor->replica;
@@ -121,7 +116,7 @@ static void note_queued_evals(struct session *session)
     struct bytes_reader reader = bytes_reader_of(buf_slice(&transaction->commands));
     (void)bytes_get_bytes(&reader, transaction->noted_bytes);
     while (bytes_left(&reader) > 0 && batch_get_command(&reader, &part) == RESULT_OK) {
-        if (is_eval(command_lookup_words(part.slices, part.count))) {
+        if (command_has(command_lookup_words(part.slices, part.count), TRAIT_SCRIPT_TEXT)) {
             note_eval(session, part.slices);
         }
     }
@@ -225,7 +220,7 @@ bool script_sharing_holds(struct session *session, const struct command *command
     }
     session->is_flushing_scripts |= id == COMMAND_SCRIPT_FLUSH && forward_is_on(session);
     struct transaction *transaction = session->transaction;
-    const bool is_by_digest = id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO;
+    const bool is_by_digest = command_has(command, TRAIT_SCRIPT_DIGEST);
     if (transaction->has_unnoted_eval && !transaction->is_aborted &&
         (is_by_digest || id == COMMAND_SCRIPT_EXISTS ||
          (id == COMMAND_EXEC && !transaction->has_changed))) {
@@ -240,7 +235,7 @@ bool script_sharing_holds(struct session *session, const struct command *command
     if (id == COMMAND_SCRIPT_EXISTS || id == COMMAND_SCRIPT_LOAD) {
         return load_scripts(session, command, arguments, 2, arguments_count);
     }
-    if (!is_eval(command) || !forward_is_on(session)) {
+    if (!command_has(command, TRAIT_SCRIPT_TEXT) || !forward_is_on(session)) {
         return false;
     }
     if (transaction->is_open) {

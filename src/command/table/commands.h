@@ -11,7 +11,7 @@
  * client/node_commands.h as the handler. ON_NODE_OR(function, handler) adds a handler for where
  * no connection is at hand, as in a script. NO_HANDLER marks EXEC and the containers, whose
  * subcommands follow them directly. command_table.c defines the short names of the flags, and
- * command_traits.h explains .across, .merge, .pipeline and .extent.
+ * command_traits.h explains .traits, .needs, .across, .merge, .pipeline and .extent.
  *
  * Included where COMMAND and SUBCOMMAND are defined; no include guard on purpose.
  */

@@ -48,6 +48,7 @@ SUBCOMMAND(CLUSTER_DELSLOTSRANGE, "cluster", "delslotsrange", NODE, ON_NODE_OR(n
         .summary = "Not supported. In Redis Cluster, it unassigns ranges of hash slots.")
 SUBCOMMAND(CLUSTER_FAILOVER, "cluster", "failover", NODE, ON_NODE_OR(node_cluster, handle_cluster),
         -2, 0, 0, 0, ADMIN | STALE | NO_ASYNC,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .syntax = "[options=FORCE|TAKEOVER]",
         .summary = "Not supported. In Redis Cluster, it promotes a replica.")
@@ -57,6 +58,7 @@ SUBCOMMAND(CLUSTER_FLUSHSLOTS, "cluster", "flushslots", NODE, ON_NODE_OR(node_cl
         .summary = "Not supported. In Redis Cluster, it unassigns all of a node's hash slots.")
 SUBCOMMAND(CLUSTER_FORGET, "cluster", "forget", NODE, ON_NODE_OR(node_cluster, handle_cluster), 3,
         0, 0, 0, ADMIN | STALE | NO_ASYNC,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .syntax = "node-id",
         .summary = "Not supported. In Redis Cluster, it removes a node.")
@@ -79,6 +81,7 @@ SUBCOMMAND(CLUSTER_INFO, "cluster", "info", NODE, ON_NODE_OR(node_cluster, handl
         .summary = "Reports the state of the cluster in the format of Redis Cluster.")
 SUBCOMMAND(CLUSTER_KEYSLOT, "cluster", "keyslot", NODE, ON_NODE_OR(node_cluster, handle_cluster), 3,
         0, 0, 0, STALE,
+        .traits = TRAIT_SHORT_REPLY,
         .pipeline = PIPELINE_IN_TURN,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .syntax = "key",
@@ -91,6 +94,7 @@ SUBCOMMAND(CLUSTER_LINKS, "cluster", "links", NODE, ON_NODE_OR(node_cluster, han
         .summary = "Lists the links between nodes.")
 SUBCOMMAND(CLUSTER_MEET, "cluster", "meet", NODE, ON_NODE_OR(node_cluster, handle_cluster), -4, 0,
         0, 0, ADMIN | STALE | NO_ASYNC,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .syntax = "ip port:integer [cluster_bus_port:integer]",
         .summary = "Not supported. In Redis Cluster, it connects two nodes.")
@@ -179,6 +183,7 @@ COMMAND(QUORUM, "quorum", NODE, NO_HANDLER, -2, 0, 0, 0, 0,
         .summary = "Groups Quorum's own commands for membership, backup and maintenance.")
 SUBCOMMAND(QUORUM_ADD, "quorum", "add", NODE, ON_NODE(node_quorum_add), -4, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
         .syntax = "id raft-address [http-address=HTTP address] [redis-address=REDIS address] "
@@ -186,6 +191,7 @@ SUBCOMMAND(QUORUM_ADD, "quorum", "add", NODE, ON_NODE(node_quorum_add), -4, 0, 0
         .summary = "Adds a member, which becomes a voter once it has caught up.")
 SUBCOMMAND(QUORUM_ADDRESSES, "quorum", "addresses", NODE, ON_NODE(node_quorum_addresses), -5, 0, 0,
         0, ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
         .syntax = "id [raft-address=RAFT address] [http-address=HTTP address] "
@@ -193,11 +199,13 @@ SUBCOMMAND(QUORUM_ADDRESSES, "quorum", "addresses", NODE, ON_NODE(node_quorum_ad
         .summary = "Changes the addresses of a member.")
 SUBCOMMAND(QUORUM_ADMIT_SHARD, "quorum", "admit-shard", NODE, ON_NODE(node_quorum_admit_shard), -2,
         0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .syntax = "[FORCE]",
         .summary = "Makes these rejected nodes the next generation of their shard.")
 SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, ON_NODE(node_quorum_backup), -3, 0, 0, 0,
         ADMIN | NOSCRIPT | NO_ASYNC,
+        .traits = TRAIT_NEEDS_STATE | TRAIT_USES_DATA | TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster",
         .complexity = "BEGIN: O(N), N being the data changed since the last snapshot. FILES: O(N), "
                       "N being the data. READ and LOG: O(N), N being the bytes read.",
@@ -211,11 +219,13 @@ SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, ON_NODE(node_quorum_backup),
         .summary = "Reads a snapshot or the Raft log of this node, for a backup or an archive.")
 SUBCOMMAND(QUORUM_CANCEL_MOVE, "quorum", "cancel-move", NODE, ON_NODE(node_quorum_cancel_move), 3,
         0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .syntax = "move:integer",
         .summary = "Asks for a running move of slots to be rolled back.")
 SUBCOMMAND(QUORUM_CHANGES, "quorum", "changes", NODE, ON_NODE(node_quorum_changes), -2, 0, 0, 0,
         PUBSUB | NOSCRIPT | STALE,
+        .traits = TRAIT_NEEDS_STATE | TRAIT_USES_DATA | TRAIT_REACHES_CLUSTER | TRAIT_SPANS_SHARDS,
         .since = "7.0.15", .group = "cluster",
         .complexity = "O(N), N being the changes since the given position.",
         .categories = "pubsub",
@@ -225,12 +235,14 @@ SUBCOMMAND(QUORUM_CHANGES, "quorum", "changes", NODE, ON_NODE(node_quorum_change
         .summary = "Streams every change to a key, from now or from a position in the Raft log.")
 SUBCOMMAND(QUORUM_DEMOTE, "quorum", "demote", NODE, ON_NODE(node_quorum_demote), -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_REACHES_CLUSTER,
         .level = LEVEL_DEMOTE, .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
         .syntax = "id [FORCE]",
         .summary = "Demotes a voter to a learner.")
 SUBCOMMAND(QUORUM_FORGET_SESSIONS, "quorum", "forget-sessions", WRITE,
            handle_quorum_forget_sessions, 2, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_SPANS_SHARDS,
         .across = ACROSS_ALL_SHARDS, .merge = MERGE_SUM,
         .level = LEVEL_RETRY_BUDGET, .since = "7.0.15", .group = "cluster",
         .complexity = "O(N log N), N being the sessions and idempotency keys.",
@@ -245,44 +257,52 @@ SUBCOMMAND(QUORUM_LOCKS, "quorum", "locks", NODE, ON_NODE(node_quorum_locks), 2,
         .summary = "Lists the keys that stay locked in this shard, and the shards they wait for.")
 SUBCOMMAND(QUORUM_MARK_DRAINED, "quorum", "mark-drained", NODE, ON_NODE(node_quorum_mark_drained),
         3, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .syntax = "shard:integer",
         .summary = "Records that a shard is being drained, so that other drains give it no slots.")
 SUBCOMMAND(QUORUM_MEMBERS, "quorum", "members", NODE, ON_NODE(node_quorum_members), 2, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_ONLY_REPORTS,
         .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the members.",
         .tips = "nondeterministic_output",
         .summary = "Lists the members with their addresses, roles and replication progress.")
 SUBCOMMAND(QUORUM_MOVE_SLOTS, "quorum", "move-slots", NODE, ON_NODE(node_quorum_move_slots), 4, 0,
         0, 0, ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the source's keys.",
         .syntax = "slots shard:integer",
         .summary = "Starts to move slots, such as 0-99,105, to a shard. Returns the move's number.")
 SUBCOMMAND(QUORUM_PAUSE_EXPIRY, "quorum", "pause-expiry", WRITE, handle_quorum_pause_expiry,
            3, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_SPANS_SHARDS,
         .across = ACROSS_ALL_SHARDS, .merge = MERGE_FIRST,
         .level = LEVEL_EXPIRY_PAUSE, .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .syntax = "milliseconds:integer",
         .summary = "Pauses key expiry for the given time, as during an import; 0 resumes it.")
 SUBCOMMAND(QUORUM_PROMOTE, "quorum", "promote", NODE, ON_NODE(node_quorum_promote), -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
         .syntax = "id [FORCE]",
         .summary = "Promotes a learner to a voter.")
 SUBCOMMAND(QUORUM_REBALANCE_LOCK, "quorum", "rebalance-lock", NODE,
         ON_NODE(node_quorum_rebalance_lock), 4, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .syntax = "holder milliseconds:integer",
         .summary = "Takes or renews the lock that keeps a second rebalance out. 0 releases it.")
 SUBCOMMAND(QUORUM_REMOVE, "quorum", "remove", NODE, ON_NODE(node_quorum_remove), -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
         .syntax = "id [FORCE]",
         .summary = "Removes a member from the cluster.")
 SUBCOMMAND(QUORUM_REMOVE_SHARD, "quorum", "remove-shard", NODE, ON_NODE(node_quorum_remove_shard),
         3, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .syntax = "shard:integer",
         .summary = "Removes a shard that owns no slots.")
@@ -295,6 +315,7 @@ SUBCOMMAND(QUORUM_RENEW_SCRIPTS, "quorum", "renew-scripts", WRITE, handle_quorum
         .summary = "Marks cached scripts as used. Nodes send it for scripts that ran as reads.")
 SUBCOMMAND(QUORUM_REPLACE_SHARD, "quorum", "replace-shard", NODE,
         ON_NODE(node_quorum_replace_shard), 5, 0, 0, 0, ADMIN | NOSCRIPT | NO_ASYNC | STALE,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster",
         .complexity = "O(N), N being the size of the data.",
         .tips = "nondeterministic_output",
@@ -307,6 +328,7 @@ SUBCOMMAND(QUORUM_RETRY, "quorum", "retry", NODE, ON_NODE(node_quorum_retry), -3
         .summary = "Reruns this node's quarantined command, or fetches a snapshot that covers it.")
 SUBCOMMAND(QUORUM_SET, "quorum", "set", WRITE, handle_quorum_set, -4, 0, 0, 0,
            ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_ONLY_ADDS,
         .across = ACROSS_DEFINITION,
         .level = LEVEL_CLUSTER_OPTIONS, .since = "7.0.15", .group = "cluster",
         .complexity = "O(N), N being the options given.",
@@ -329,11 +351,13 @@ SUBCOMMAND(QUORUM_SPANNING_SCRIPTS, "quorum", "spanning-scripts", NODE,
         .summary = "Lists the scripts and functions of this node's clients whose keys span slots.")
 SUBCOMMAND(QUORUM_TRANSFER, "quorum", "transfer", NODE, ON_NODE(node_quorum_transfer), -2, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_REACHES_CLUSTER,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .syntax = "[id]",
         .summary = "Transfers leadership to the given voter, or to the best candidate.")
 SUBCOMMAND(QUORUM_USERS, "quorum", "users", WRITE, handle_quorum_users, -3, 0, 0, 0,
            ADMIN | NOSCRIPT | STALE,
+        .traits = TRAIT_CHANGES_USERS,
         .across = ACROSS_DEFINITION,
         .level = LEVEL_USERS, .since = "7.0.15", .group = "cluster",
         .complexity = "O(N), N being all users.",

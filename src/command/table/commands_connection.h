@@ -2,6 +2,7 @@
  * Rows of commands.h; no include guard on purpose. */
 /* clang-format off */
 COMMAND(AUTH, "auth", NODE, ON_NODE(node_auth), -2, 0, 0, 0, NOSCRIPT | ANYTIME | FAST | OPEN,
+        .traits = TRAIT_ON_SENTINEL,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
         .syntax = "[username] password",
@@ -18,6 +19,7 @@ SUBCOMMAND(CLIENT_CACHING, "client", "caching", NODE, ON_NODE(node_client_cachin
         .summary = "Turns key tracking on or off for the next command.")
 SUBCOMMAND(CLIENT_GETNAME, "client", "getname", NODE, ON_NODE(node_client_getname), 2, 0, 0, 0,
         NOSCRIPT | ANYTIME,
+        .traits = TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "2.6.9", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -30,11 +32,13 @@ SUBCOMMAND(CLIENT_GETREDIR, "client", "getredir", NODE, ON_NODE(node_client_getr
         .summary = "Returns the ID of the connection that receives this one's invalidations.")
 SUBCOMMAND(CLIENT_HELP, "client", "help", NODE, ON_NODE_OR(node_client_help, handle_help), 2, 0, 0,
         0, ANYTIME,
+        .traits = TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "5.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
         .summary = "Lists the subcommands of CLIENT.")
 SUBCOMMAND(CLIENT_ID, "client", "id", NODE, ON_NODE(node_client_id), 2, 0, 0, 0, NOSCRIPT | ANYTIME,
+        .traits = TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "5.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -48,6 +52,7 @@ SUBCOMMAND(CLIENT_INDEX, "client", "index", NODE, ON_NODE(node_client_index), -2
                    "index.")
 SUBCOMMAND(CLIENT_INFO, "client", "info", NODE, ON_NODE(node_client_info), 2, 0, 0, 0,
         NOSCRIPT | ANYTIME,
+        .traits = TRAIT_SHOWS_CLIENTS | TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "6.2.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -64,6 +69,7 @@ SUBCOMMAND(CLIENT_KILL, "client", "kill", NODE, ON_NODE(node_client_kill), -3, 0
         .summary = "Closes the connections that match a filter.")
 SUBCOMMAND(CLIENT_LIST, "client", "list", NODE, ON_NODE(node_client_list), -2, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_SHOWS_CLIENTS | TRAIT_ONLY_REPORTS,
         .pipeline = PIPELINE_IN_TURN,
         .since = "2.4.0", .group = "connection",
         .complexity = "O(N), N being the open connections.",
@@ -73,6 +79,7 @@ SUBCOMMAND(CLIENT_LIST, "client", "list", NODE, ON_NODE(node_client_list), -2, 0
         .summary = "Describes the open connections, one per line.")
 SUBCOMMAND(CLIENT_NO_EVICT, "client", "no-evict", NODE, ON_NODE(node_client_no_evict), 3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
+        .traits = TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "7.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -80,6 +87,7 @@ SUBCOMMAND(CLIENT_NO_EVICT, "client", "no-evict", NODE, ON_NODE(node_client_no_e
         .summary = "Exempts this connection from being closed to free memory.")
 SUBCOMMAND(CLIENT_NO_TOUCH, "client", "no-touch", NODE, ON_NODE(node_client_no_touch), 3, 0, 0, 0,
         NOSCRIPT | ANYTIME,
+        .traits = TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "7.2.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -106,6 +114,7 @@ SUBCOMMAND(CLIENT_ROUTING, "client", "routing", NODE, ON_NODE(node_client_routin
         .summary = "Sets or returns how this connection's commands reach the shards of a cluster.")
 SUBCOMMAND(CLIENT_SESSION, "client", "session", READ, handle_client_session, -3, 0, 0, 0,
         NOSCRIPT | NO_MULTI,
+        .traits = TRAIT_USES_DATA | TRAIT_SPANS_SHARDS | TRAIT_UNSETTLES,
         .across = ACROSS_ALL_SHARDS, .merge = MERGE_SESSION,
         .level = LEVEL_RETRIES, .since = "7.0.15", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -114,6 +123,7 @@ SUBCOMMAND(CLIENT_SESSION, "client", "session", READ, handle_client_session, -3,
                    "once.")
 SUBCOMMAND(CLIENT_SETINFO, "client", "setinfo", NODE, ON_NODE(node_client_setinfo), 4, 0, 0, 0,
         NOSCRIPT | ANYTIME,
+        .traits = TRAIT_NAMES_CLIENT | TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "7.2.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -122,6 +132,7 @@ SUBCOMMAND(CLIENT_SETINFO, "client", "setinfo", NODE, ON_NODE(node_client_setinf
         .summary = "Records the name or version of the client library.")
 SUBCOMMAND(CLIENT_SETNAME, "client", "setname", NODE, ON_NODE(node_client_setname), 3, 0, 0, 0,
         NOSCRIPT | ANYTIME,
+        .traits = TRAIT_NAMES_CLIENT | TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "2.6.9", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -129,6 +140,7 @@ SUBCOMMAND(CLIENT_SETNAME, "client", "setname", NODE, ON_NODE(node_client_setnam
         .summary = "Gives this connection a name.")
 SUBCOMMAND(CLIENT_TRACKING, "client", "tracking", NODE, ON_NODE(node_client_tracking), -3, 0, 0, 0,
         NOSCRIPT | ANYTIME,
+        .traits = TRAIT_ON_SENTINEL | TRAIT_SPANS_SHARDS | TRAIT_MAY_WANT_EVENTS,
         .since = "6.0.0", .group = "connection",
         .complexity = "O(1). With BCAST, O(N), N being the prefixes.",
         .categories = "connection",
@@ -154,17 +166,20 @@ SUBCOMMAND(CLIENT_UNPAUSE, "client", "unpause", NODE, ON_NODE(node_client_unpaus
         .categories = "connection",
         .summary = "Cancels CLIENT PAUSE.")
 COMMAND(ECHO, "echo", NODE, handle_echo, 2, 0, 0, 0, ANYTIME | FAST,
+        .traits = TRAIT_NO_EFFECT,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
         .syntax = "message",
         .summary = "Replies with the given message.")
 COMMAND(HELLO, "hello", NODE, ON_NODE(node_hello), -1, 0, 0, 0, NOSCRIPT | ANYTIME | FAST | OPEN,
+        .traits = TRAIT_SHOWS_MODULES | TRAIT_ON_SENTINEL | TRAIT_SETS_PROTOCOL,
         .since = "6.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
         .syntax = "[arguments=protover:integer [credentials=AUTH username password] [SETNAME "
                   "clientname]]",
         .summary = "Selects the protocol version, and can authenticate and name the connection.")
 COMMAND(PING, "ping", NODE, ON_NODE(node_ping), -1, 0, 0, 0, FAST,
+        .traits = TRAIT_WHILE_SUBSCRIBED | TRAIT_NO_EFFECT | TRAIT_ON_SENTINEL,
         .pipeline = PIPELINE_IN_TURN,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
@@ -172,14 +187,17 @@ COMMAND(PING, "ping", NODE, ON_NODE(node_ping), -1, 0, 0, 0, FAST,
         .syntax = "[message]",
         .summary = "Replies with PONG, or with the given message.")
 COMMAND(QUIT, "quit", NODE, ON_NODE(node_quit), -1, 0, 0, 0, NOSCRIPT | ANYTIME | FAST | OPEN,
+        .traits = TRAIT_WHILE_SUBSCRIBED | TRAIT_NEVER_QUEUED | TRAIT_ON_SENTINEL,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
         .summary = "Replies OK and closes the connection.")
 COMMAND(RESET, "reset", NODE, ON_NODE(node_reset), 1, 0, 0, 0, NOSCRIPT | ANYTIME | FAST | OPEN,
+        .traits = TRAIT_WHILE_SUBSCRIBED | TRAIT_NEVER_QUEUED | TRAIT_ON_SENTINEL,
         .since = "6.2.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",
         .summary = "Restores this connection to its initial state.")
 COMMAND(SELECT, "select", NODE, ON_NODE(node_select), 2, 0, 0, 0, ANYTIME | FAST,
+        .traits = TRAIT_ENDS_WITH_EXEC,
         .pipeline = PIPELINE_AHEAD,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .categories = "connection",

@@ -105,6 +105,7 @@ COMMAND(JSON_MGET, "json.mget", READ, handle_json_mget, -3, 1, -2, 1, RD,
         .syntax = "key@0... path",
         .summary = "Returns the values at a path in several documents.")
 COMMAND(JSON_MSET, "json.mset", WRITE, handle_json_mset, -4, 1, -1, 3, WR | OOM,
+        .traits = TRAIT_DIVISIBLE,
         .level = LEVEL_MODULE_TYPES,
         .across = ACROSS_LEND,
         .since = "2.6.0", .group = "json",

@@ -128,12 +128,14 @@ COMMAND(FT_DROPINDEX, "ft.dropindex", WRITE, handle_ft_dropindex, -2, 0, 0, 0, W
         .syntax = "index [DD]",
         .summary = "Removes an index, and with DD also the keys that it covers.")
 COMMAND(FT_EXPLAIN, "ft.explain", READ, handle_ft_explain, -3, 0, 0, 0, RD | NOSCRIPT,
+        .traits = TRAIT_REPLY_VARIES,
         .level = LEVEL_SEARCH_TEXT, .across = ACROSS_FIRST_SHARD, .may_take_long = true,
         .since = "1.0.0", .group = "search", .complexity = "O(N), N being the size of the query.",
         .categories = "search",
         .syntax = "index query [option...]",
         .summary = "Shows how a query is understood.")
 COMMAND(FT_EXPLAINCLI, "ft.explaincli", READ, handle_ft_explain, -3, 0, 0, 0, RD | NOSCRIPT,
+        .traits = TRAIT_REPLY_VARIES,
         .level = LEVEL_SEARCH_TEXT, .across = ACROSS_FIRST_SHARD, .may_take_long = true,
         .since = "1.0.0", .group = "search", .complexity = "O(N), N being the size of the query.",
         .categories = "search",

@@ -5,11 +5,13 @@
     "(strategy=MAXLEN|MINID) [operator=equal==|approximately=~] threshold [LIMIT count:integer]"
 #define REFERENCES "[condition=KEEPREF|DELREF|ACKED]"
 COMMAND(XACK, "xack", WRITE, handle_xack, -4, 1, 1, 1, WR | FAST,
+        .traits = TRAIT_CHANGES_GROUPS,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the IDs.",
         .categories = "stream", .key_specs = "RW/update@1",
         .syntax = "key@0 group id...",
         .summary = "Acknowledges entries, which removes them from a consumer group's pending list.")
 COMMAND(XACKDEL, "xackdel", WRITE, handle_xackdel, -6, 1, 1, 1, WR | FAST,
+        .traits = TRAIT_CHANGES_GROUPS,
         .argument_steps = 150,
         .level = LEVEL_LATER_COMMANDS, .since = "8.2.0", .group = "stream",
         .complexity = "O(N*G), N being the IDs, G the consumer groups.",
@@ -25,12 +27,14 @@ COMMAND(XADD, "xadd", WRITE, handle_xadd, -5, 1, 1, 1, WR | OOM | FAST,
                   "(field_value=field value)...",
         .summary = "Appends an entry to a stream, creating the stream if needed.")
 COMMAND(XAUTOCLAIM, "xautoclaim", WRITE, handle_xautoclaim, -6, 1, 1, 1, WR | FAST,
+        .traits = TRAIT_CHANGES_GROUPS | TRAIT_CLAIMS,
         .since = "6.2.0", .group = "stream", .complexity = "O(N), N being the entries examined.",
         .categories = "stream", .tips = "nondeterministic_output", .key_specs = "RW/delete@1",
         .syntax = "key@0 group consumer min-idle-time start [COUNT count:integer] [JUSTID]",
         .summary = "Transfers entries that have been pending for a minimum time to another "
                    "consumer.")
 COMMAND(XCLAIM, "xclaim", WRITE, handle_xclaim, -6, 1, 1, 1, WR | FAST,
+        .traits = TRAIT_CHANGES_GROUPS | TRAIT_CLAIMS,
         .argument_steps = 150,
         .since = "5.0.0", .group = "stream",
         .complexity = "O(N*log(M)), N being the IDs, M the pending entries.",
@@ -46,6 +50,7 @@ COMMAND(XDEL, "xdel", WRITE, handle_xdel, -3, 1, 1, 1, WR | FAST,
         .syntax = "key@0 id...",
         .summary = "Removes entries from a stream.")
 COMMAND(XDELEX, "xdelex", WRITE, handle_xdelex, -5, 1, 1, 1, WR | FAST,
+        .traits = TRAIT_CHANGES_GROUPS,
         .argument_steps = 150,
         .level = LEVEL_LATER_COMMANDS, .since = "8.2.0", .group = "stream",
         .complexity = "O(N*G), N being the IDs, G the consumer groups.",
@@ -57,6 +62,7 @@ COMMAND(XGROUP, "xgroup", READ, NO_HANDLER, -2, 0, 0, 0, 0,
         .since = "5.0.0", .group = "stream", .complexity = "Depends on the subcommand.",
         .summary = "Groups the commands that manage consumer groups.")
 SUBCOMMAND(XGROUP_CREATE, "xgroup", "create", WRITE, handle_xgroup_create, -5, 2, 2, 1, WR | OOM,
+        .traits = TRAIT_CHANGES_GROUPS,
         .steps = 150,
         .since = "5.0.0", .group = "stream", .complexity = "O(1)",
         .categories = "stream", .key_specs = "RW/insert@2",
@@ -65,17 +71,20 @@ SUBCOMMAND(XGROUP_CREATE, "xgroup", "create", WRITE, handle_xgroup_create, -5, 2
         .summary = "Creates a consumer group that reads the entries after an ID.")
 SUBCOMMAND(XGROUP_CREATECONSUMER, "xgroup", "createconsumer", WRITE, handle_xgroup_createconsumer,
         5, 2, 2, 1, WR | OOM,
+        .traits = TRAIT_CHANGES_GROUPS,
         .since = "6.2.0", .group = "stream", .complexity = "O(1)",
         .categories = "stream", .key_specs = "RW/insert@2",
         .syntax = "key@0 groupname consumername",
         .summary = "Adds a consumer to a consumer group.")
 SUBCOMMAND(XGROUP_DELCONSUMER, "xgroup", "delconsumer", WRITE, handle_xgroup_delconsumer, 5, 2, 2,
         1, WR,
+        .traits = TRAIT_CHANGES_GROUPS,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being its pending entries.",
         .categories = "stream", .key_specs = "RW/delete@2",
         .syntax = "key@0 groupname consumername",
         .summary = "Removes a consumer and its pending entries from a consumer group.")
 SUBCOMMAND(XGROUP_DESTROY, "xgroup", "destroy", WRITE, handle_xgroup_destroy, 4, 2, 2, 1, WR,
+        .traits = TRAIT_CHANGES_GROUPS,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being its pending entries.",
         .categories = "stream", .key_specs = "RW/delete@2",
         .syntax = "key@0 groupname",
@@ -85,6 +94,7 @@ SUBCOMMAND(XGROUP_HELP, "xgroup", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME
         .categories = "stream",
         .summary = "Lists the subcommands of XGROUP.")
 SUBCOMMAND(XGROUP_SETID, "xgroup", "setid", WRITE, handle_xgroup_setid, -5, 2, 2, 1, WR,
+        .traits = TRAIT_CHANGES_GROUPS,
         .steps = 150,
         .since = "5.0.0", .group = "stream", .complexity = "O(1)",
         .categories = "stream", .key_specs = "RW/update@2",
@@ -94,11 +104,13 @@ COMMAND(XINFO, "xinfo", READ, NO_HANDLER, -2, 0, 0, 0, 0,
         .since = "5.0.0", .group = "stream", .complexity = "Depends on the subcommand.",
         .summary = "Groups the commands that inspect streams and consumer groups.")
 SUBCOMMAND(XINFO_CONSUMERS, "xinfo", "consumers", READ, handle_xinfo_consumers, 4, 2, 2, 1, RD,
+        .traits = TRAIT_REPLY_VARIES,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the consumers.",
         .categories = "stream", .tips = "nondeterministic_output", .key_specs = "RO/access@2",
         .syntax = "key@0 groupname",
         .summary = "Lists the consumers of a group.")
 SUBCOMMAND(XINFO_GROUPS, "xinfo", "groups", READ, handle_xinfo_groups, 3, 2, 2, 1, RD,
+        .traits = TRAIT_REPLY_VARIES,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the groups.",
         .categories = "stream", .key_specs = "RO/access@2",
         .syntax = "key@0",
@@ -108,6 +120,7 @@ SUBCOMMAND(XINFO_HELP, "xinfo", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
         .categories = "stream",
         .summary = "Lists the subcommands of XINFO.")
 SUBCOMMAND(XINFO_STREAM, "xinfo", "stream", READ, handle_xinfo_stream, -3, 2, 2, 1, RD,
+        .traits = TRAIT_REPLY_VARIES,
         .steps = 300,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the items listed.",
         .categories = "stream", .key_specs = "RO/access@2",
@@ -142,6 +155,7 @@ COMMAND(XREAD, "xread", READ, handle_xread, -4, 0, 0, 0, RD | BLOCKING | MOVABLE
         .summary = "Reads the entries after an ID from one or more streams, and can block for "
                    "them.")
 COMMAND(XREADGROUP, "xreadgroup", WRITE, handle_xreadgroup, -7, 0, 0, 0, WR | BLOCKING | MOVABLE,
+        .traits = TRAIT_CHANGES_GROUPS,
         .across = ACROSS_GROUP_READ, .argument_steps = 80, .extent = EXTENT_ENTRIES,
         .may_amplify = true,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the entries read.",
@@ -158,6 +172,7 @@ COMMAND(XREVRANGE, "xrevrange", READ, handle_xrevrange, -4, 1, 1, 1, RD,
         .syntax = "key@0 end start [COUNT count:integer]",
         .summary = "Reads the stream entries between two IDs, newest first.")
 COMMAND(XSETID, "xsetid", WRITE, handle_xsetid, -3, 1, 1, 1, WR | OOM | FAST,
+        .traits = TRAIT_CHANGES_GROUPS,
         .steps = 250,
         .since = "5.0.0", .group = "stream", .complexity = "O(1)",
         .categories = "stream", .key_specs = "RW/update@1",

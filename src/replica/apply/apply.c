@@ -201,7 +201,7 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         struct waiter *waiter = own == NULL ? NULL : &own->waiters[i];
         /* A forged or later version's command changes nothing, on every node alike. */
         bool is_write = command != NULL && command->class == COMMAND_CLASS_WRITE;
-        bool is_xread = command != NULL && command->id == COMMAND_XREAD;
+        bool is_xread = command != NULL && command_is_blocking_read(command);
         const void *client = waiter == NULL ? NULL : waiter->client;
         struct outcome outcome = {0};
         if (is_write || is_xread || is_call) {

@@ -28,26 +28,14 @@
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
 
-bool exec_is_control(const struct command *command)
-{
-    static const enum command_id ids[] = {COMMAND_DISCARD, COMMAND_EXEC,  COMMAND_MULTI,
-                                          COMMAND_QUIT,    COMMAND_RESET, COMMAND_WATCH};
-    for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
-        if (command->id == ids[i]) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool exec_may_wait(const struct replica *replica, const struct command *command)
 {
-    if (command->id == COMMAND_WAIT || command->id == COMMAND_WAITAOF) {
+    if (command_has(command, TRAIT_AWAITS_COPIES)) {
         /* From that level on they answer at once in a transaction, as in Redis. */
         return keyspace_level(replica->keyspace) < LEVEL_REDIS_7_4;
     }
-    return (command->flags & COMMAND_FLAG_NO_MULTI) != 0 || command->id == COMMAND_CONFIG_REWRITE ||
-           command->id == COMMAND_MIGRATE ||
+    return (command->flags & COMMAND_FLAG_NO_MULTI) != 0 ||
+           command_has(command, TRAIT_BARRED_FROM_MULTI) ||
            (command->container != NULL &&
             slice_is_word(slice_of_string(command->container), "quorum"));
 }
@@ -140,8 +128,7 @@ static const char *dry_run_part(struct dry_run *dry, const struct applied_comman
         (void)prng_next(&dry->prng);
         run->meter = &dry->reads;
     }
-    if ((command->id == COMMAND_ACL_SETUSER || command->id == COMMAND_ACL_DELUSER) &&
-        dry->users.count == 0) {
+    if (command_has(command, TRAIT_CHANGES_USERS) && dry->users.count == 0) {
         acl_users_init(&dry->users);
         acl_users_load(&dry->users, replica->keyspace);
     }

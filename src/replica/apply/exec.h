@@ -19,8 +19,6 @@ struct command_arguments;
 struct prng;
 struct replica;
 
-/* What begins and ends transactions, and is never part of one. */
-bool exec_is_control(const struct command *command);
 /* What waits for something other than the keyspace, and has no place in one unit. */
 bool exec_may_wait(const struct replica *replica, const struct command *command);
 

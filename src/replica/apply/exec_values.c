@@ -47,7 +47,9 @@ const struct command *exec_values_find_command(const struct keyspace *keyspace,
 bool exec_values_reads_by_pattern(const struct command *command,
                                   const struct command_arguments *arguments)
 {
-    for (uint32_t i = 2; command->id == COMMAND_SORT_RO && i < arguments->count; i++) {
+    const bool may =
+        command->class == COMMAND_CLASS_READ && command_has(command, TRAIT_USES_OTHER_KEYS);
+    for (uint32_t i = 2; may && i < arguments->count; i++) {
         const struct slice word = arguments->slices[i];
         if (word.size > 0 && memchr(word.bytes, '*', word.size) != NULL) {
             return true;
@@ -58,10 +60,8 @@ bool exec_values_reads_by_pattern(const struct command *command,
 
 static bool is_irreversible(const struct command *command)
 {
-    return command->class == COMMAND_CLASS_NODE
-               ? command->id != COMMAND_UNWATCH && command->id != COMMAND_PING &&
-                     command->id != COMMAND_ECHO && command->id != COMMAND_TIME
-               : command->across == ACROSS_DEFINITION;
+    return command->class == COMMAND_CLASS_NODE ? !command_has(command, TRAIT_NO_EFFECT)
+                                                : command->across == ACROSS_DEFINITION;
 }
 
 static void add_unpacked(struct tally *tally, const struct command *command,
@@ -86,8 +86,7 @@ static void add_command(struct tally *tally, const struct command_arguments *arg
     tally->is_irreversible |= is_irreversible(command);
     tally->may_have_swapped |= command->id == COMMAND_SWAPDB || command_runs_script(command);
     tally->may_amplify |= command_may_amplify(command) || command_runs_script(command);
-    tally->moves_keys |= command->id == COMMAND_RENAME || command->id == COMMAND_RENAMENX ||
-                         command->id == COMMAND_MOVE || command->id == COMMAND_SWAPDB;
+    tally->moves_keys |= command_has(command, TRAIT_MOVES_KEYS);
     if (command_may_unpack(command)) {
         add_unpacked(tally, command, arguments);
     }

@@ -2,6 +2,7 @@
 #include "replica/apply/exec_weight.h"
 
 #include "command/command.h"
+#include "command/command_support.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "wire/entry_payload.h"
@@ -18,7 +19,8 @@ static uint64_t weigh(struct keyspace *keyspace, const struct command *command,
                       const struct command_arguments *arguments)
 {
     uint64_t bytes = 0;
-    if (command->id == COMMAND_MGET || (command->id == COMMAND_GET && arguments->count == 2)) {
+    if (command_has(command, TRAIT_RETURNS_STRINGS) &&
+        command_accepts_count(command, arguments->count)) {
         for (uint32_t i = 1; i < arguments->count; i++) {
             bytes += weigh_string(keyspace, arguments->database, arguments->slices[i]);
         }

@@ -208,8 +208,9 @@ static void run_read_part(struct replica *replica, struct applied_command *part,
 
 bool run_may_be_piece(const struct command *command)
 {
-    return command != NULL && (command->id == COMMAND_MSET || command->id == COMMAND_DEL ||
-                               command->id == COMMAND_UNLINK || command_replaces_database(command));
+    return command != NULL &&
+           ((command->class == COMMAND_CLASS_WRITE && command->across == ACROSS_SPLIT) ||
+            command_replaces_database(command));
 }
 
 struct applied_command run_make_part(const struct applied_command *whole,
@@ -251,7 +252,7 @@ bool run_part(struct replica *replica, const struct applied_command *whole,
     retries_begin_part(replica->retries, reply);
     if (command == NULL) {
         buf_append_slice(reply->out, buf_slice(&errors));
-    } else if (exec_may_wait(replica, command) || exec_is_control(command)) {
+    } else if (exec_may_wait(replica, command) || command_has(command, TRAIT_NEVER_QUEUED)) {
         reply_error(reply, "ERR Command not allowed inside a transaction"); /* a forged entry */
     } else if (command->class == COMMAND_CLASS_NODE) {
         replica->retries->may_differ = true; /* there is a reply on one node alone */

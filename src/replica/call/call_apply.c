@@ -92,7 +92,7 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     size_t begin = buf_size(applied->reply.out);
     run_begin(replica, &run, prng);
     keyspace_set_unnoted(replica->keyspace, (applied->entry.call.flags & CALL_NO_TOUCH) != 0 &&
-                                                command->id != COMMAND_TOUCH);
+                                                !command_has(command, TRAIT_ALWAYS_TOUCHES));
     if (is_read) {
         run.run.is_applied = false;
         run.run.meter = &meter;

@@ -142,8 +142,8 @@ static bool run_command(struct replica *replica, const struct call *call, struct
     context.user = run_find_user(replica);
     context.is_forwarded = !arguments->is_for_shard;
     context.may_escape = call_may_escape(replica, call);
-    keyspace_set_unnoted(replica->keyspace,
-                         (call->flags & CALL_NO_TOUCH) != 0 && command->id != COMMAND_TOUCH);
+    keyspace_set_unnoted(replica->keyspace, (call->flags & CALL_NO_TOUCH) != 0 &&
+                                                !command_has(command, TRAIT_ALWAYS_TOUCHES));
     replica->audience.run_read(replica->audience.context, &context);
     keyspace_set_unnoted(replica->keyspace, false);
     if (context.may_escape && context.has_escaped) {

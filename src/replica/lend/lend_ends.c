@@ -13,28 +13,24 @@
 #include "replica/lend/lend_internal.h"
 #include "wire/reply_reader.h"
 
-static bool is_push(enum command_id id)
-{
-    return id == COMMAND_LPUSH || id == COMMAND_RPUSH || id == COMMAND_LPUSHX ||
-           id == COMMAND_RPUSHX;
-}
-
 static bool uses_head(const struct command_context *run)
 {
-    const enum command_id id = run->command->id;
-    return id == COMMAND_LINDEX ? slice_equals(run->arguments[2], SLICE_LITERAL("0"))
-                                : id == COMMAND_LPUSH || id == COMMAND_LPUSHX ||
-                                      id == COMMAND_LPOP || id == COMMAND_BLPOP;
+    return run->command->id == COMMAND_LINDEX ? slice_equals(run->arguments[2], SLICE_LITERAL("0"))
+                                              : command_has(run->command, TRAIT_AT_HEAD);
 }
 
 static bool needs_one_element(const struct command_context *run)
 {
-    const enum command_id id = run->command->id;
-    if (id == COMMAND_LINDEX) {
+    if (run->command->id == COMMAND_LINDEX) {
         return uses_head(run) || slice_equals(run->arguments[2], SLICE_LITERAL("-1"));
     }
-    return id == COMMAND_BLPOP || id == COMMAND_BRPOP ||
-           ((id == COMMAND_LPOP || id == COMMAND_RPOP) && run->arguments_count == 2);
+    return command_has(run->command, TRAIT_POPS) &&
+           ((run->command->flags & COMMAND_FLAG_BLOCKING) != 0 || run->arguments_count == 2);
+}
+
+static bool returns_length(const struct command *command)
+{
+    return command_has(command, TRAIT_PUSHES) || command->id == COMMAND_LLEN;
 }
 
 static bool has_ends(const struct routed *routed)
@@ -123,15 +119,14 @@ void lend_refill_end(struct lend_scratch *scratch, struct routed *routed)
 
 bool lend_fits_ends(const struct routed *routed)
 {
-    const enum command_id id = routed->run->command->id;
-    return has_ends(routed) && (needs_one_element(routed->run) ? *end_of(routed) > 0
-                                                               : is_push(id) || id == COMMAND_LLEN);
+    return has_ends(routed) &&
+           (needs_one_element(routed->run) ? *end_of(routed) > 0
+                                           : returns_length(routed->run->command));
 }
 
 bool lend_run_on_ends(const struct routed *routed)
 {
     const struct command_context *run = routed->run;
-    const enum command_id id = run->command->id;
     struct buf *out = run->reply->out;
     const size_t start = buf_size(out);
     const uint64_t data_bytes = keyspace_data_bytes(run->keyspace);
@@ -140,13 +135,13 @@ bool lend_run_on_ends(const struct routed *routed)
         (routed->writes && keyspace_data_bytes(run->keyspace) == data_bytes)) {
         return false;
     }
-    if ((is_push(id) || id == COMMAND_LLEN) && !run->reply->is_cut) {
+    if (returns_length(run->command) && !run->reply->is_cut) {
         struct slice reply = slice_of(buf_slice(out).bytes + start, buf_size(out) - start);
         const int64_t length = reply_take(&reply).integer;
         buf_truncate(out, start);
         reply_integer(run->reply, length + (int64_t)routed->keys.keys[0]->ends.missing);
     }
-    if (is_push(id)) {
+    if (command_has(run->command, TRAIT_PUSHES)) {
         *end_of(routed) += run->arguments_count - 2;
     } else if (routed->writes) {
         --*end_of(routed);

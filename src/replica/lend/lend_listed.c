@@ -86,7 +86,7 @@ void lend_note_listed(struct lend_scratch *scratch, const struct lender *lender,
     const enum command_id id = run->command->id;
     const struct slice out = buf_slice(run->reply->out);
     struct slice reply = slice_of(out.bytes + start, out.size - start);
-    if ((id != COMMAND_KEYS && id != COMMAND_SCAN) || !run->is_in_script || listed->is_off ||
+    if (!command_has(run->command, TRAIT_LISTS_KEYS) || !run->is_in_script || listed->is_off ||
         scratch->is_guessing || scratch->is_stopped || reply_is_error(reply, "") ||
         buf_size(&listed->records) + reply.size > INT32_MAX ||
         !lend_afford(scratch, 4 * reply.size)) {
@@ -175,7 +175,7 @@ bool lend_run_on_listed(struct lend_scratch *scratch, struct routed *routed)
 {
     const struct command_context *run = routed->run;
     const struct command *command = run->command;
-    const bool deletes = command->id == COMMAND_DEL || command->id == COMMAND_UNLINK;
+    const bool deletes = command_has(command, TRAIT_DELETES_KEYS);
     if (scratch->listed.count == 0 || (!deletes && command->class != COMMAND_CLASS_READ)) {
         return false;
     }

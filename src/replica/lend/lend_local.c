@@ -59,9 +59,8 @@ static void on_event(void *context, enum keyspace_event event, uint32_t database
     if (scratch->running == NULL || database >= LIMIT_DATABASES) {
         return;
     }
-    enum command_id id = scratch->running->id;
     if ((event == KEYSPACE_FOUND || event == KEYSPACE_MISSED) &&
-        (id == COMMAND_SORT || id == COMMAND_SORT_RO)) {
+        command_has(scratch->running, TRAIT_USES_OTHER_KEYS)) {
         note_pattern_key(scratch, database, key);
     }
     if (event == KEYSPACE_ADDED) {

@@ -126,7 +126,7 @@ static void copy_code(struct lend_scratch *scratch, struct command_context *run)
         function_store_copy(run->keyspace, scratch->keyspace, named);
         return;
     }
-    if (id == COMMAND_EVAL || id == COMMAND_EVAL_RO) {
+    if (command_has(run->command, TRAIT_SCRIPT_TEXT)) {
         script_digest(named, digest);
     } else if (named.size == SCRIPT_DIGEST_BYTES) {
         script_digest_fold(named.bytes, digest);
@@ -213,7 +213,7 @@ static void reply_receivers(const struct replica *replica, const struct command_
 {
     const struct audience *audience = &replica->audience;
     const struct command_events *events = audience->begin_changes(audience->context);
-    bool is_sharded = run->command->id == COMMAND_SPUBLISH;
+    bool is_sharded = command_has(run->command, TRAIT_SHARD_CHANNEL);
     uint64_t count = events == NULL || (events->wanted & NOTIFY_MESSAGE) == 0
                          ? 0
                          : events->count_receivers(events->context, is_sharded, run->arguments[1]);
@@ -245,7 +245,7 @@ static bool run_handler(struct lend_scratch *scratch, struct command_context *ru
         return run_undoable_script(scratch, run, kill);
     }
     lend_route(scratch, run);
-    if (run->command->id == COMMAND_PUBLISH || run->command->id == COMMAND_SPUBLISH) {
+    if (command_has(run->command, TRAIT_PUBLISHES)) {
         buf_truncate(run->reply->out, reply_start);
         reply_receivers(scratch->replica, run);
     }

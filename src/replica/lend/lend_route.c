@@ -21,45 +21,23 @@
 
 /* ---- Keys ---- */
 
-/* The database into which COPY or MOVE writes. */
-static uint32_t find_target_database(const struct command_context *given)
-{
-    const enum command_id id = given->command->id;
-    uint32_t at = id == COMMAND_MOVE ? 2 : 0;
-    for (uint32_t i = 3; id == COMMAND_COPY && i + 1 < given->arguments_count; i++) {
-        at = slice_is_word(given->arguments[i], "db") ? i + 1 : at;
-    }
-    uint64_t database = LIMIT_DATABASES;
-    bool is_valid = at != 0 && number_parse_uint64(given->arguments[at], &database) &&
-                    database < LIMIT_DATABASES;
-    return is_valid ? (uint32_t)database : given->database;
-}
-
-static bool needs_only_existence(enum command_id id)
-{
-    return id == COMMAND_DEL || id == COMMAND_UNLINK || id == COMMAND_EXISTS || id == COMMAND_TTL ||
-           id == COMMAND_PTTL;
-}
-
 void lend_list_keys(const struct command_context *given, struct buf *out)
 {
-    const enum command_id id = given->command->id;
-    if (id == COMMAND_SPUBLISH) { /* its channel is routed as a key is */
+    if (command_has(given->command, TRAIT_SHARD_CHANNEL)) {
         call_key_put(out, &(struct call_key){given->database, true, given->arguments[1]});
         return;
     }
-    const uint32_t target = find_target_database(given);
+    const uint32_t target = command_target_database(given);
     struct command_keys keys;
     command_keys_begin_exact(&keys, given->command, given->arguments, given->arguments_count);
     for (struct command_key found; command_keys_next(&keys, &found);) {
         const bool is_overwritten =
-            needs_only_existence(id) ||
+            given->command->needs == NEEDS_EXISTENCE ||
             (found.flags.size >= 2 && memcmp(found.flags.bytes, "OW", 2) == 0);
         const struct slice name = given->arguments[found.argument];
-        call_key_put(out, &(struct call_key){
-                              id == COMMAND_COPY && found.argument == 2 ? target : given->database,
-                              is_overwritten, name});
-        if (id == COMMAND_MOVE && target != given->database) {
+        call_key_put(out, &(struct call_key){found.argument == 2 ? target : given->database,
+                                             is_overwritten, name});
+        if (command_has(given->command, TRAIT_MOVES_KEYS) && target != given->database) {
             call_key_put(out, &(struct call_key){target, true, name});
         }
     }
@@ -80,8 +58,7 @@ static void gather_keys(struct lend_scratch *scratch, struct routed *routed)
     const struct command_context *run = routed->run;
     const bool was_guessing = scratch->is_guessing;
     /* A stub has the LRU or LFU data from before it was lent, which counts as a use. */
-    const bool asks_use =
-        run->command->id == COMMAND_OBJECT_FREQ || run->command->id == COMMAND_OBJECT_IDLETIME;
+    const bool asks_use = command_has(run->command, TRAIT_SHOWS_USE);
     struct buf list = {0};
     lend_identify(scratch, routed);
     lend_list_keys(run, &list);
@@ -89,7 +66,7 @@ static void gather_keys(struct lend_scratch *scratch, struct routed *routed)
     for (struct call_key listed; call_key_next(&reader, &listed);) {
         struct lent_key *key = lend_use_key(scratch, listed.database, listed.name);
         key_list_add(&routed->keys, key);
-        if (key->is_stub && run->command->id != COMMAND_SPUBLISH &&
+        if (key->is_stub && !command_has(run->command, TRAIT_SHARD_CHANNEL) &&
             (!(listed.is_overwritten || (asks_use && key->lender->is_exact)) ||
              key->is_uncertain)) {
             key_list_add(&routed->needed, key);
@@ -102,16 +79,10 @@ static void gather_keys(struct lend_scratch *scratch, struct routed *routed)
     buf_deinit(&list);
 }
 
-static bool picks_at_random(enum command_id id)
-{
-    return id == COMMAND_SRANDMEMBER || id == COMMAND_HRANDFIELD || id == COMMAND_ZRANDMEMBER ||
-           id == COMMAND_RANDOMKEY;
-}
-
 /* A random pick counts too, so that the next one has other random numbers. */
 static void note_history(struct lend_scratch *scratch, const struct routed *routed)
 {
-    if (!routed->writes && !picks_at_random(routed->run->command->id)) {
+    if (!routed->writes && !command_has(routed->run->command, TRAIT_PICKS_AT_RANDOM)) {
         return;
     }
     for (uint32_t i = 0; i < routed->keys.count; i++) {
@@ -141,15 +112,10 @@ static void run_as_guess(struct lend_scratch *scratch, const struct routed *rout
     }
 }
 
-static bool sorts(const struct command *command)
-{
-    return command->id == COMMAND_SORT || command->id == COMMAND_SORT_RO;
-}
-
 static void run_here(struct lend_scratch *scratch, struct routed *routed)
 {
     bool has_values = true;
-    if (sorts(routed->run->command)) {
+    if (command_has(routed->run->command, TRAIT_USES_OTHER_KEYS)) {
         lend_bring_known(scratch);
     }
     for (uint32_t i = 0; i < routed->needed.count; i++) {
@@ -209,20 +175,10 @@ static void run_on_shard(struct lend_scratch *scratch, const struct routed *rout
  * back whole. So the shard gets these commands themselves.
  */
 
-static bool is_claim(enum command_id id)
-{
-    return id == COMMAND_XCLAIM || id == COMMAND_XAUTOCLAIM;
-}
-
 /* False if its streams are to be written back anyway. */
 static bool changes_groups(const struct lend_scratch *scratch, const struct routed *routed)
 {
-    const enum command_id id = routed->run->command->id;
-    const bool is_such = is_claim(id) || id == COMMAND_XREADGROUP || id == COMMAND_XACK ||
-                         id == COMMAND_XACKDEL || id == COMMAND_XDELEX || id == COMMAND_XSETID ||
-                         id == COMMAND_XGROUP_CREATE || id == COMMAND_XGROUP_SETID ||
-                         id == COMMAND_XGROUP_DESTROY || id == COMMAND_XGROUP_CREATECONSUMER ||
-                         id == COMMAND_XGROUP_DELCONSUMER;
+    const bool is_such = command_has(routed->run->command, TRAIT_CHANGES_GROUPS);
     for (uint32_t i = 0; is_such && scratch->setup.has_rounds && i < routed->keys.count; i++) {
         const struct lent_key *key = routed->keys.keys[i];
         if (key->changer == NULL &&
@@ -236,7 +192,7 @@ static bool changes_groups(const struct lend_scratch *scratch, const struct rout
 /* The result of a claim depends on the shard's clock, so it needs a trial. */
 static void run_on_groups(struct lend_scratch *scratch, const struct routed *routed)
 {
-    if (is_claim(routed->run->command->id)) {
+    if (command_has(routed->run->command, TRAIT_CLAIMS)) {
         run_on_shard(scratch, routed);
         return;
     }
@@ -333,8 +289,8 @@ static void scan(struct lend_scratch *scratch, struct routed *routed)
 /* Such as SCRIPT EXISTS or FUNCTION LIST in a transaction. */
 static bool uses_library(const struct command *command)
 {
-    return command->class != COMMAND_CLASS_NODE && command->id != COMMAND_PUBLISH &&
-           command->id != COMMAND_SPUBLISH && !command_has_keys(command);
+    return command->class != COMMAND_CLASS_NODE && !command_has(command, TRAIT_PUBLISHES) &&
+           !command_has_keys(command);
 }
 
 static void run_on_library(struct lend_scratch *scratch, const struct routed *routed)
@@ -356,10 +312,11 @@ static bool may_run_on_shard(struct lend_scratch *scratch, const struct routed *
     const struct command *command = routed->run->command;
     /* If several pieces fail, only the whole command shows which error comes first. */
     const bool is_divisible =
-        command->id == COMMAND_JSON_MSET && lend_count_failures(scratch, routed) < 2;
+        command_has(command, TRAIT_DIVISIBLE) && lend_count_failures(scratch, routed) < 2;
     /* No lock holds an index, so a write that needs one could pass its trial and fail later. */
-    bool may = (!routed->is_spread || is_divisible) && !sorts(command) &&
-               scratch->setup.has_rounds && !command_names_index_and_keys(command);
+    bool may = (!routed->is_spread || is_divisible) &&
+               !command_has(command, TRAIT_USES_OTHER_KEYS) && scratch->setup.has_rounds &&
+               !command_names_index_and_keys(command);
     for (uint32_t i = 0; may && i < routed->keys.count; i++) {
         may = !lend_is_bulky(scratch, routed->keys.keys[i]);
     }
@@ -401,8 +358,8 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
         reply_null(run->reply);
         return;
     }
-    if (!sorts(run->command) && !picks_at_random(run->command->id) &&
-        lend_run_on_listed(scratch, &routed)) {
+    if (!command_has(run->command, TRAIT_USES_OTHER_KEYS) &&
+        !command_has(run->command, TRAIT_PICKS_AT_RANDOM) && lend_run_on_listed(scratch, &routed)) {
         return;
     }
     const size_t start = buf_size(run->reply->out);

@@ -16,8 +16,7 @@
 /* Whether it runs or keeps scripts, for which this node may lack what they need. */
 static bool is_about_scripts(const struct command *command)
 {
-    return command_runs_script(command) || command->id == COMMAND_SCRIPT_LOAD ||
-           command->id == COMMAND_FUNCTION_LOAD || command->id == COMMAND_FUNCTION_RESTORE;
+    return command_runs_script(command) || command_has(command, TRAIT_STORES_CODE);
 }
 
 /* The first member whose greeting named a level from least to most (0: it is not connected). */

@@ -39,6 +39,12 @@ static inline bool definitions_are_changed_by(const struct command *command)
     return command->across == ACROSS_DEFINITION;
 }
 
+/* Whether it changes definitions in a way that only shard 0 may. */
+static inline bool definitions_need_first_shard(const struct command *command)
+{
+    return definitions_are_changed_by(command) && !command_has(command, TRAIT_ON_ANY_SHARD);
+}
+
 /* Whether a row of the library is a function, a loaded script, or of a search index. */
 bool definitions_is_code(const struct item *row);
 

@@ -110,7 +110,7 @@ void definitions_preview_note(struct definitions_preview *preview,
                               const struct command_context *given)
 {
     enum command_id id = given->command->id;
-    bool changes_users = id == COMMAND_ACL_SETUSER || id == COMMAND_ACL_DELUSER;
+    bool changes_users = command_has(given->command, TRAIT_CHANGES_USERS);
     struct buf out = {0};
     struct command_context run = *given;
     run.reply = &(struct reply){.out = &out, .protocol = REPLY_RESP2};
@@ -156,12 +156,11 @@ static struct slice find_code(struct keyspace *keyspace, const struct command_co
 struct keyspace *definitions_preview_library(const struct definitions_preview *preview,
                                              const struct command_context *given)
 {
-    enum command_id id = given->command->id;
     if (ft_changes_catalog(given->command)) {
         return preview->has_indexes ? preview->keyspace : preview->replica->keyspace;
     }
     bool is_in_copy =
-        id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO
+        command_has(given->command, TRAIT_SCRIPT_DIGEST)
             ? preview->has_scripts || find_code(preview->keyspace, given).bytes != NULL
             : command_id_calls_function(given->command->id) && preview->has_functions;
     return is_in_copy ? preview->keyspace : preview->replica->keyspace;

@@ -29,8 +29,7 @@ enum {
 const char *definitions_find_refusal(const struct replica *replica, const struct command *command)
 {
     const struct shard_state *state = &replica->shards->state;
-    if (state->number == SHARD_FIRST || command->id == COMMAND_SCRIPT_LOAD ||
-        !definitions_are_changed_by(command)) {
+    if (state->number == SHARD_FIRST || !definitions_need_first_shard(command)) {
         return NULL;
     }
     if (ft_changes_catalog(command) && state->standing != SHARD_REMOVED) {
@@ -196,9 +195,7 @@ static uint64_t find_sender(const struct replica *replica)
 
 static bool may_be_repeated(const struct replica *replica, const struct command *command)
 {
-    return find_sender(replica) != 0 &&
-           (command->id == COMMAND_ACL_SETUSER || command->id == COMMAND_FUNCTION_DELETE ||
-            command->id == COMMAND_FUNCTION_RESTORE);
+    return find_sender(replica) != 0 && command_has(command, TRAIT_FAILS_IF_REPEATED);
 }
 
 static void describe(const struct replica *replica, const struct command_context *run,
@@ -283,7 +280,7 @@ static void note_change(struct replica *replica, enum command_id id)
         write_version(replica, DEFINITIONS_FLUSH_ROW);
         definitions_forget_evaluated(replica->shards->definitions,
                                      keyspace_applied_index(replica->keyspace));
-    } else if (id != COMMAND_ACL_SETUSER && id != COMMAND_SCRIPT_LOAD && id != COMMAND_QUORUM_SET) {
+    } else if (!command_has(command_by_id(id), TRAIT_ONLY_ADDS)) {
         write_version(replica, DEFINITIONS_REMOVAL_ROW);
     }
 }

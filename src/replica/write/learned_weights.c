@@ -20,7 +20,7 @@ enum {
 /* MSET counts as amplifying only because it may span shards. */
 bool learned_weights_cover(const struct command *command)
 {
-    return command->class == COMMAND_CLASS_WRITE && command->id != COMMAND_MSET &&
+    return command->class == COMMAND_CLASS_WRITE && command->across != ACROSS_SPLIT &&
            (command_runs_script(command) || command_may_amplify(command));
 }
 
