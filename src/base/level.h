@@ -208,6 +208,18 @@ enum {
     LEVEL_LOST_MOVES = 7,
     /* RANDOMKEY never returns an expired key, however many wait to be removed. */
     LEVEL_LIVING_PICKS = 7,
+    /* RESTORE accepts the payloads of Redis after 8.0, and those of Valkey. */
+    LEVEL_NEWER_DUMPS = 7,
+    /* Scripts have Valkey's globals, such as server, and ACL rules have its neutral words. */
+    LEVEL_VALKEY_SCRIPTS = 7,
+    /* The option redis-compat. */
+    LEVEL_REDIS_COMPAT = 7,
+    /* INCREX, LMOVEM and the other small commands and options of later Redis and Valkey. */
+    LEVEL_SMALL_COMMANDS = 7,
+    /* Streams remember idempotent producers, and a pending entry may have no consumer. */
+    LEVEL_LATER_STREAMS = 7,
+    /* Search has the options of Redis 8, and an index's FILTER ignores the order of its terms. */
+    LEVEL_LATER_SEARCH = 7,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,

@@ -165,8 +165,9 @@ struct keyspace {
     struct buf *uses; /* keyspace_record_uses */
     bool is_unnoted;  /* keyspace_set_unnoted */
     struct budgets budgets;
-    bool has_budgets;    /* else budgets_default apply */
-    uint8_t json_choice; /* enum json_choice */
+    bool has_budgets;     /* else budgets_default apply */
+    uint8_t json_choice;  /* enum json_choice */
+    uint8_t redis_compat; /* enum redis_compat */
     struct container_limits limits;
     bool has_limits;             /* else container_limits_default are in force */
     keyspace_listener *listener; /* NULL: none */

@@ -26,6 +26,16 @@ void keyspace_set_budgets(struct keyspace *keyspace, const struct budgets *budge
     cold_choose_parts(keyspace);
 }
 
+enum redis_compat keyspace_redis_compat(const struct keyspace *keyspace)
+{
+    return keyspace->redis_compat;
+}
+
+void keyspace_set_redis_compat(struct keyspace *keyspace, enum redis_compat compat)
+{
+    keyspace->redis_compat = (uint8_t)compat;
+}
+
 enum json_choice keyspace_json_choice(const struct keyspace *keyspace)
 {
     return keyspace->json_choice;

@@ -30,6 +30,11 @@ enum json_choice { JSON_CHOICE_YES, JSON_CHOICE_NO, JSON_CHOICE_UNSET };
 enum json_choice keyspace_json_choice(const struct keyspace *keyspace);
 void keyspace_set_json_choice(struct keyspace *keyspace, enum json_choice choice);
 
+/* The option redis-compat: the version of Redis to follow where versions differ in a result. */
+enum redis_compat { REDIS_COMPAT_7_0, REDIS_COMPAT_7_4, REDIS_COMPAT_8 };
+enum redis_compat keyspace_redis_compat(const struct keyspace *keyspace);
+void keyspace_set_redis_compat(struct keyspace *keyspace, enum redis_compat compat);
+
 /* Keys of KEYSPACE_LIBRARY that begin with it hold the cluster's options
  * (command/admin/cluster_options.h). */
 #define KEYSPACE_OPTION 'o'
