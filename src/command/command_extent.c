@@ -73,9 +73,15 @@ uint64_t command_extent_range(const struct command_context *context, uint32_t ke
     } else if (range.by == ZSET_BY_RANK) {
         count = command_clip_range(range.start, range.stop, count, &first);
     } else {
-        /* The range of a cold set may have all of its members. */
         const struct container *set = peek(context, key, VALUE_TYPE_ZSET);
-        count = set == NULL ? count : zset_find_range(sorted_set_of_const(set), &range, &first);
+        const struct item *item =
+            keyspace_peek(context->keyspace, context->database, context->arguments[key]);
+        const bool is_cold = item != NULL && keyspace_item_is_cold(item) &&
+                             keyspace_item_type(item) == VALUE_TYPE_ZSET;
+        /* The range of a cold set may have all of its members. */
+        count = is_cold       ? count
+                : set == NULL ? 0
+                              : zset_find_range(sorted_set_of_const(set), &range, &first);
     }
     buf_deinit(&errors);
     return count;
