@@ -31,8 +31,8 @@
 
 #include "base/list.h"
 #include "base/state_row.h"
+#include "kv/cold_state.h"
 #include "kv/container_type.h"
-#include "kv/part_cache.h"
 #include "kv/snapshot_window.h"
 
 struct chunk;

@@ -468,19 +468,7 @@ struct slice part_cache_read_row(const struct part_cache *cache, uint32_t slot,
 
 /* ---- Life ---- */
 
-void part_cache_init(struct part_cache *cache)
-{
-    *cache = (struct part_cache){.values_bytes_max = UINT64_MAX};
-    list_init(&cache->unread.pages);
-    list_init(&cache->used.pages);
-}
-
-void part_cache_deinit(struct part_cache *cache)
-{
-    name_table_deinit(&cache->table);
-}
-
-void part_cache_forget(struct container_parts *parts)
+static void forget(struct container_parts *parts)
 {
     while (!list_is_empty(&parts->cold.runs)) {
         free_run(cache_of(parts), LIST_MEMBER(parts->cold.runs.next, struct run, link));
@@ -488,4 +476,16 @@ void part_cache_forget(struct container_parts *parts)
     while (!list_is_empty(&parts->cold.pages)) {
         free_page(cache_of(parts), LIST_MEMBER(parts->cold.pages.next, struct page, link));
     }
+}
+
+void part_cache_init(struct part_cache *cache)
+{
+    *cache = (struct part_cache){.values_bytes_max = UINT64_MAX, .forget = forget};
+    list_init(&cache->unread.pages);
+    list_init(&cache->used.pages);
+}
+
+void part_cache_deinit(struct part_cache *cache)
+{
+    name_table_deinit(&cache->table);
 }

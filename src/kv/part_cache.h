@@ -10,36 +10,12 @@
 #ifndef QUORUM_KV_PART_CACHE_H
 #define QUORUM_KV_PART_CACHE_H
 
-#include "base/name_table.h"
 #include "kv/cold_parts.h"
 #include "kv/loader.h"
-
-struct page_list {
-    struct list pages; /* the oldest first */
-    uint64_t count;
-    uint64_t bytes;
-};
-
-struct part_cache {
-    const struct loader *loader; /* NULL: nothing becomes cold */
-    bool allows_waits;           /* keyspace_allow_waits */
-    bool is_for_digest;          /* reads block, and load nothing in the background */
-    struct name_table table;     /* of pages and runs */
-    struct page_list unread;
-    struct page_list used;
-    uint64_t values_bytes_max;
-    uint64_t spare_bytes; /* the part of that which no hot value needs */
-    int64_t now_ms;
-    uint64_t loads;        /* of parts, ever */
-    uint64_t waited_bytes; /* that running commands had to wait for, ever */
-};
 
 void part_cache_init(struct part_cache *cache);
 /* The containers have to be forgotten first. */
 void part_cache_deinit(struct part_cache *cache);
-
-/* Frees the pages of a container that loses its parts. */
-void part_cache_forget(struct container_parts *parts);
 
 static inline uint64_t part_cache_bytes(const struct part_cache *cache)
 {

@@ -13,6 +13,7 @@
 #include "client/pubsub/tracking.h"
 #include "client/request/build_wait.h"
 #include "client/request/checks.h"
+#include "client/request/cold_writes.h"
 #include "client/request/direct.h"
 #include "client/request/node.h"
 #include "client/request/pipeline.h"
@@ -83,7 +84,7 @@ static bool admit_data(struct session *session, const struct admitted *admitted,
     /* The shards that get calls check their own memory and disks. This node may be in one of them,
      * and then applies the write too. */
     return command->class == COMMAND_CLASS_NODE || transaction_only_reads(session, command) ||
-           cold_reads_admit_write(session, admitted, result);
+           cold_writes_admit(session, admitted, result);
 }
 
 /* What completion needs to know about the connection as it is now. This ends CLIENT REPLY SKIP. */
@@ -194,7 +195,7 @@ enum execute_result executor_execute(struct executor *executor, struct session *
         return executor_stall(session);
     }
     /* A write that waits for a value is checked again when that value has come. */
-    if (load_wait_is_parked(&session->cold.write_loads) && cold_reads_park_write(session)) {
+    if (load_wait_is_parked(&session->cold.write_loads) && cold_writes_park(session)) {
         return EXECUTE_STALLED;
     }
     bool is_counted =

@@ -3,9 +3,6 @@
  * It orders them when it is admitted, so that the disk works during its round, and on the reads of
  * a pipeline at once. Other clients and the log go on meanwhile. If its values are dropped again
  * before all have come, it stops waiting, and pauses the node's work for them.
- *
- * A write or a transaction waits for its values before it is proposed. Otherwise its entry would
- * hold up this node's later entries and reads. The other nodes load the values as it is replicated.
  */
 #ifndef QUORUM_CLIENT_REQUEST_COLD_READS_H
 #define QUORUM_CLIENT_REQUEST_COLD_READS_H
@@ -13,10 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "client/executor.h"
 #include "replica/resources/loads.h"
 
-struct admitted;
 struct request;
 struct session;
 struct slice;
@@ -59,13 +54,9 @@ enum cold_verdict {
 /* For the read at the head of the queue. */
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request);
 
-/* For a write that is about to be admitted. False: it is stalled until its values have come, or is
- * refused because the disk hangs, as result says. */
-bool cold_reads_admit_write(struct session *session, const struct admitted *write,
-                            enum execute_result *result);
-
-/* Parks a write whose load is in flight. Returns false instead if the disk hangs. */
-bool cold_reads_park_write(struct session *session);
+/* Orders the values of a command as values says, and returns that request with its outcome. */
+struct value_request cold_reads_want(const struct session *session, const struct request *request,
+                                     const struct slice *arguments, struct value_request values);
 
 /* The command that was offered has been taken or refused. */
 static inline void cold_reads_end_write(struct cold_reads *reads)

@@ -9,6 +9,7 @@
 #include "client/request/answer_index.h"
 #include "client/request/build_wait.h"
 #include "client/request/checks.h"
+#include "client/request/cold_writes.h"
 #include "client/request/direct_window.h"
 #include "client/request/readers.h"
 #include "client/request/refusal.h"
@@ -117,7 +118,7 @@ static bool admits_write(struct session *session, const struct admitted *write,
         followers_hold_write(session) || is_too_heavy(session, write)) {
         return end(result, executor_stall(session));
     }
-    if (!cold_reads_admit_write(session, write, result)) {
+    if (!cold_writes_admit(session, write, result)) {
         return false;
     }
     const enum window_verdict verdict = direct_window_check(session, write);

@@ -12,6 +12,7 @@
 #include "command/command_support.h"
 #include "command/command_values.h"
 #include "command/element_texts.h"
+#include "command/keys/sort_options.h"
 #include "command/listed.h"
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_cold.h"
@@ -20,20 +21,6 @@
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 #include "kv/types/sorted_set.h"
-
-struct sort_options {
-    struct slice by; /* meaningful if has_by */
-    bool has_by;
-    bool is_unsorted; /* BY a pattern without a '*' */
-    bool is_descending;
-    bool is_alphabetical;
-    int64_t offset; /* LIMIT */
-    int64_t count;  /* negative: all */
-    uint32_t store; /* the argument that names the destination; 0: none */
-    struct slice *gets;
-    uint32_t gets_count;
-    struct value_request *request; /* not NULL: cold values are only ordered, and count as absent */
-};
 
 struct sort_entry {
     struct slice element; /* borrowed from the container, or kept in the run */
@@ -69,64 +56,6 @@ static bool may_work(const struct sort_options *options, uint64_t bytes)
     request->work_bytes += bytes;
     request->is_partial |= request->work_bytes > WANTED_WORK_MAX;
     return request->work_bytes <= WANTED_WORK_MAX;
-}
-
-/* ---- Options ---- */
-
-/* As a C string, in which patterns are looked for. */
-static struct slice up_to_nul(struct slice text)
-{
-    return slice_of(text.bytes, text.size == 0 ? 0 : strnlen((const char *)text.bytes, text.size));
-}
-
-/* Takes the option at an argument and returns how many arguments it is, 0: no option. */
-static uint32_t read_option(const struct command_context *context, uint32_t argument,
-                            struct sort_options *out)
-{
-    const struct slice *words = &context->arguments[argument];
-    uint32_t left = context->arguments_count - argument - 1;
-    if (slice_is_word(words[0], "asc") || slice_is_word(words[0], "desc")) {
-        out->is_descending = slice_is_word(words[0], "desc");
-    } else if (slice_is_word(words[0], "alpha")) {
-        out->is_alphabetical = true;
-    } else if (slice_is_word(words[0], "limit") && left >= 2) {
-        return 3;
-    } else if (slice_is_word(words[0], "store") && left >= 1 &&
-               context->command->id == COMMAND_SORT) {
-        out->store = argument + 1;
-        return 2;
-    } else if (slice_is_word(words[0], "by") && left >= 1) {
-        struct slice pattern = up_to_nul(words[1]);
-        out->by = words[1];
-        out->has_by = true;
-        out->is_unsorted |= pattern.size == 0 || memchr(pattern.bytes, '*', pattern.size) == NULL;
-        return 2;
-    } else if (slice_is_word(words[0], "get") && left >= 1) {
-        out->gets[out->gets_count++] = words[1];
-        return 2;
-    } else {
-        return 0;
-    }
-    return 1;
-}
-
-/* False: has replied. */
-static bool read_options(struct command_context *context, struct sort_options *out)
-{
-    uint32_t argument = 2;
-    while (argument < context->arguments_count) {
-        uint32_t taken = read_option(context, argument, out);
-        if (taken == 0) {
-            command_refuse_syntax(context);
-            return false;
-        }
-        if (taken == 3 && (!command_read_int64(context, argument + 1, &out->offset) ||
-                           !command_read_int64(context, argument + 2, &out->count))) {
-            return false;
-        }
-        argument += taken;
-    }
-    return true;
 }
 
 /* The part [*first, *first + returned) of size elements that LIMIT leaves. */
@@ -175,7 +104,7 @@ static bool find_by_pattern(struct command_context *context, const struct sort_o
     if (!may_work(options, ELEMENT_WORK + pattern.size + element.size)) {
         return false;
     }
-    struct slice visible = up_to_nul(pattern);
+    struct slice visible = sort_visible_pattern(pattern);
     if (slice_equals(visible, SLICE_LITERAL("#"))) {
         out->text = element;
         return true;
@@ -575,7 +504,7 @@ void handle_sort(struct command_context *context)
     struct sort_options options = {.count = -1};
     options.gets = mem_alloc(context->arguments_count * sizeof(*options.gets));
     const size_t reply_start = buf_size(context->reply->out);
-    if (read_options(context, &options) &&
+    if (sort_read_options(context, &options) &&
         (context->may_escape || check_shard(context, &options))) {
         sort(context, &options, command_find(context, 1));
     }
@@ -605,7 +534,7 @@ void command_want_patterns(const struct command_context *context, struct value_r
     trial.reply = &nowhere;
     trial.meter = NULL;
     options.gets = mem_alloc(context->arguments_count * sizeof(*options.gets));
-    if (read_options(&trial, &options) &&
+    if (sort_read_options(&trial, &options) &&
         (options.gets_count > 0 || (options.has_by && !options.is_unsorted))) {
         sort(&trial, &options, item);
     }

@@ -6,6 +6,7 @@
 #include "base/min_max.h"
 #include "base/pause.h"
 #include "kv/keyspace/keyspace_internal.h"
+#include "kv/part_cache.h"
 #include "kv/types/container_types.h"
 #include "kv/types/type_table.h"
 

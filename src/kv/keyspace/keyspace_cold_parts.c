@@ -2,6 +2,7 @@
  * (kv/cold_parts.h): see keyspace_cold_state.h. */
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_internal.h"
+#include "kv/part_cache.h"
 
 enum { STEP_CONTAINERS = 16, STEP_PARTS = 64 };
 

@@ -4,6 +4,7 @@
 #ifndef QUORUM_KV_KEYSPACE_KEYSPACE_COLD_STATE_H
 #define QUORUM_KV_KEYSPACE_KEYSPACE_COLD_STATE_H
 
+#include "kv/cold_parts.h"
 #include "kv/keyspace/keyspace_cold.h"
 
 struct container_parts;

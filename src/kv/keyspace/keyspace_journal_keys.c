@@ -2,6 +2,7 @@
  * keyspace_journal_hooks.h. */
 #include "base/min_max.h"
 #include "base/pause.h"
+#include "kv/cold_parts.h"
 #include "kv/inverse_log.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_journal_internal.h"

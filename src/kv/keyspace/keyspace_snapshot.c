@@ -40,6 +40,7 @@
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/keyspace/keyspace_row.h"
+#include "kv/part_cache.h"
 #include "kv/types/container_types.h"
 
 /* The items of this many scan steps are prefetched together. */

@@ -12,6 +12,7 @@
 #include "base/slab.h"
 #include "base/sort.h"
 #include "kv/keyspace/keyspace_internal.h"
+#include "kv/part_cache.h"
 
 enum {
     SAMPLE_VALUES = 64,

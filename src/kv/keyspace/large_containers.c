@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "kv/keyspace/garbage.h"
+#include "kv/part_cache.h"
 #include "kv/types/container_types.h"
 #include "kv/types/type_table.h"
 

@@ -2,6 +2,7 @@
 #include "kv/stream/stream_cold.h"
 
 #include "base/min_max.h"
+#include "kv/part_cache.h"
 #include "kv/stream/stream_node_row.h"
 #include "kv/stream/stream_parts.h"
 

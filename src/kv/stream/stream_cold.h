@@ -8,6 +8,7 @@
 #ifndef QUORUM_KV_STREAM_STREAM_COLD_H
 #define QUORUM_KV_STREAM_STREAM_COLD_H
 
+#include "kv/part_cache.h"
 #include "kv/stream/stream_node.h"
 
 extern const struct cold_operations stream_cold;

@@ -4,6 +4,7 @@
 #include "kv/stream/stream_parts.h"
 
 #include "base/assert.h"
+#include "kv/cold_parts.h"
 #include "kv/gone_parts.h"
 #include "kv/stream/stream_cold.h"
 

@@ -3,6 +3,7 @@
 
 #include "base/pause.h"
 #include "kv/inverse_log.h"
+#include "kv/part_cache.h"
 #include "kv/stream/stream_cold.h"
 #include "kv/stream/stream_ids.h"
 #include "kv/stream/stream_parts.h"
