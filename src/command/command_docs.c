@@ -4,13 +4,13 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "command/later_commands.h"
+#include "command/module_types.h"
 
 /* The order in which Redis lists them. */
-static const char *const category_names[COMMAND_CATEGORIES] = {
+static const char *const category_names[COMMAND_CATEGORIES_OF_REDIS] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting",
-    "json",     "bloom",  "cuckoo",      "cms",       "topk",       "tdigest",     "search",
 };
 
 bool command_next_word(const char **text, char separator, struct slice *out)
@@ -96,14 +96,15 @@ void command_reply_key_flags(struct reply *reply, struct slice flags)
 static uint32_t category_bit(struct slice name)
 {
     for (uint32_t i = 0; i < COMMAND_CATEGORIES; i++) {
-        if (slice_is_word(name, category_names[i])) {
+        if (slice_is_word(name, command_category_name(i))) {
             return 1u << i;
         }
     }
     return 0;
 }
 
-uint32_t command_category_bits(const char *names)
+/* Takes names that are separated by commas. */
+static uint32_t category_bits(const char *names)
 {
     uint32_t bits = 0;
     for (struct slice name; command_next_word(&names, ',', &name);) {
@@ -136,7 +137,7 @@ static uint32_t find_categories(const struct command *command)
     if (text != NULL && strcmp(text, "scripting") == 0) { /* what runs in it reads */
         categories &= ~category_bit(SLICE_LITERAL("read"));
     }
-    return categories | command_category_bits(text);
+    return categories | category_bits(text);
 }
 
 uint32_t command_categories(const struct command *command)
@@ -158,5 +159,9 @@ bool command_is_in_category(const struct command *command, const char *name)
 const char *command_category_name(uint32_t category)
 {
     ASSERT(category < COMMAND_CATEGORIES);
-    return category_names[category];
+    if (category < COMMAND_CATEGORIES_OF_REDIS) {
+        return category_names[category];
+    }
+    const uint32_t rank = category - COMMAND_CATEGORIES_OF_REDIS;
+    return module_type_of(VALUE_TYPE_FIRST_OF_MODULES + rank)->category;
 }

@@ -25,13 +25,16 @@ bool command_next_key_spec(const char **text, struct key_spec *out);
 /* Replies with the set of a specification's flags. */
 void command_reply_key_flags(struct reply *reply, struct slice flags);
 
-/* The categories of ACLs that a command is in, flags considered, as bits; and the names of the
- * bits, of which there are COMMAND_CATEGORIES. */
-enum { COMMAND_CATEGORIES = 28 };
-uint32_t command_categories(const struct command *command);
+/* The ACL categories are those of Redis itself, and then one for each type of a module. */
+enum {
+    COMMAND_CATEGORIES_OF_REDIS = 21,
+    COMMAND_CATEGORIES =
+        COMMAND_CATEGORIES_OF_REDIS + VALUE_TYPE_COUNT - VALUE_TYPE_FIRST_OF_MODULES,
+};
+_Static_assert(COMMAND_CATEGORIES <= 32, "a set of categories has 32 bits");
 
-/* The same bits for names of categories that are separated by commas. */
-uint32_t command_category_bits(const char *names);
+/* A bit for each category that a command is in, including those that its flags imply. */
+uint32_t command_categories(const struct command *command);
 bool command_is_in_category(const struct command *command, const char *name);
 const char *command_category_name(uint32_t category);
 

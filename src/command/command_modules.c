@@ -4,15 +4,14 @@
 #include "command/command_docs.h"
 #include "kv/keyspace/keyspace_limits.h"
 
-static const struct module modules[] = {
-    {"ReJSON", 20808, "json", true},
-    {"search", 21015, "search", true},
-    {"bf", 20820, "bloom,cuckoo,cms,topk,tdigest", false},
-};
-
 const struct module *module_at(uint32_t position)
 {
-    return position < sizeof(modules) / sizeof(modules[0]) ? &modules[position] : NULL;
+    for (enum value_type type = VALUE_TYPE_FIRST_OF_MODULES; type < VALUE_TYPE_COUNT; type++) {
+        if (module_type_of(type)->module->position == position) {
+            return module_type_of(type)->module;
+        }
+    }
+    return NULL;
 }
 
 static enum json_choice choice_of(const struct keyspace *keyspace)
@@ -56,15 +55,7 @@ void modules_reply(struct reply *reply, const struct keyspace *keyspace)
 
 const struct module *command_find_module(const struct command *command)
 {
-    static uint32_t masks[sizeof(modules) / sizeof(modules[0])];
-    const uint32_t categories = command_categories(command);
-    for (uint32_t i = 0; module_at(i) != NULL; i++) {
-        if (masks[i] == 0) {
-            masks[i] = command_category_bits(modules[i].categories);
-        }
-        if ((categories & masks[i]) != 0) {
-            return &modules[i];
-        }
-    }
-    return NULL;
+    const uint32_t bits = command_categories(command) >> COMMAND_CATEGORIES_OF_REDIS;
+    return bits == 0 ? NULL
+                     : module_type_of(VALUE_TYPE_FIRST_OF_MODULES + __builtin_ctz(bits))->module;
 }

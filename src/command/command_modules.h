@@ -8,13 +8,7 @@
 
 #include "base/level.h"
 #include "command/command.h"
-
-struct module {
-    const char *name; /* as in MODULE LIST */
-    uint32_t version;
-    const char *categories; /* of its commands, separated by commas */
-    bool is_optional;       /* its commands are unknown unless json-and-search is yes */
-};
+#include "command/module_types.h"
 
 /* The modules one by one; NULL after the last. */
 const struct module *module_at(uint32_t position);

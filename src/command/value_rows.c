@@ -2,9 +2,9 @@
 #include "command/value_types.h"
 
 #include "base/level.h"
+#include "command/module_types.h"
 #include "command/rdb/dump_internal.h"
 #include "command/rdb/effects_internal.h"
-#include "command/rdb/module_codec.h"
 #include "command/transfer/apply_operations.h"
 #include "command/transfer/large_value.h"
 #include "kv/stream/stream_group.h"
@@ -26,6 +26,14 @@ static uint64_t copy_stream_steps(const struct container *container)
     return copy_steps(container) +
            stream_groups_count(stream_of_const(container)) * (uint64_t)GROUP_STEPS;
 }
+
+extern const struct module_type json_module_type;
+extern const struct module_type bloom_module_type;
+extern const struct module_type cuckoo_module_type;
+extern const struct module_type count_min_module_type;
+extern const struct module_type top_k_module_type;
+extern const struct module_type t_digest_module_type;
+extern const struct module_type suggestions_module_type;
 
 /* The columns that all types in blocks (kv/block/blocks.h) share. */
 #define IN_BLOCKS                                                                                  \
@@ -93,21 +101,24 @@ const struct value_operations value_operations_rows[VALUE_TYPE_COUNT] = {
                            .element_work = 2,
                            .apply_operation = apply_stream_operation,
                            .shift_times = apply_stream_shift},
-    [VALUE_TYPE_JSON] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &json_codec,
+    [VALUE_TYPE_JSON] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .module_type = &json_module_type,
                          .count_elements = container_count, .codec_steps = 1},
-    [VALUE_TYPE_BLOOM] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &bloom_codec},
-    [VALUE_TYPE_CUCKOO] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &cuckoo_codec},
-    [VALUE_TYPE_CMS] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &count_min_codec},
-    [VALUE_TYPE_TOP_K] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &top_k_codec,
+    [VALUE_TYPE_BLOOM] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES,
+                          .module_type = &bloom_module_type},
+    [VALUE_TYPE_CUCKOO] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES,
+                           .module_type = &cuckoo_module_type},
+    [VALUE_TYPE_CMS] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES,
+                        .module_type = &count_min_module_type},
+    [VALUE_TYPE_TOP_K] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .module_type = &top_k_module_type,
                           .codec_steps = 1},
-    [VALUE_TYPE_T_DIGEST] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &t_digest_codec,
-                             .codec_steps = 2},
+    [VALUE_TYPE_T_DIGEST] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES,
+                             .module_type = &t_digest_module_type, .codec_steps = 2},
     [VALUE_TYPE_SUGGESTIONS] = {.level = LEVEL_SEARCH_TEXT,
                                 .copy_steps = copy_steps,
                                 .codec_steps = 2,
                                 .rdb_type = RDB_MODULE,
                                 .put_rdb = dump_put_module,
-                                .codec = &suggestions_codec,
+                                .module_type = &suggestions_module_type,
                                 .put_effect = effects_of_suggestions,
                                 .large = &large_members,
                                 .large_encoding = VALUE_ENCODING_SKIPLIST,

@@ -11,7 +11,7 @@
 
 struct effects;
 struct large_operations;
-struct module_codec;
+struct module_type;
 struct mutation;
 
 /* A string has no container, so its row has none of the functions that take one. */
@@ -33,7 +33,7 @@ struct value_operations {
     bool is_exported_in_pieces;
     enum rdb_type rdb_type; /* that Redis 7.0 reads */
     void (*put_rdb)(struct buf *out, const struct container *container);
-    const struct module_codec *codec; /* for RDB_MODULE */
+    const struct module_type *module_type; /* for RDB_MODULE: see module_types.h */
 
     /* ---- Redis replicas (rdb/effects.h) ---- */
 

@@ -4,11 +4,21 @@ import {escapeBytes, isPlain, reveal, showName, toBytes, toText, toUrl, unescape
 
 const DATABASES = 16;
 
+/** The types of modules, by the name that TYPE returns: what people call each, and the command that describes a value. */
+export const MODULE_TYPES = {
+  'ReJSON-RL': {name: 'JSON'},
+  'MBbloom--': {name: 'Bloom filter', info: 'BF.INFO'},
+  'MBbloomCF': {name: 'cuckoo filter', info: 'CF.INFO'},
+  'CMSk-TYPE': {name: 'count-min sketch', info: 'CMS.INFO'},
+  'TopK-TYPE': {name: 'top-k', info: 'TOPK.INFO'},
+  'TDIS-TYPE': {name: 't-digest', info: 'TDIGEST.INFO'},
+  'trietype0': {name: 'suggestions'},
+};
+
 /** What people call each type, by the name that TYPE returns. */
 export const TYPE_NAMES = {
   'string': 'string', 'hash': 'hash', 'list': 'list', 'set': 'set', 'zset': 'zset', 'stream': 'stream',
-  'ReJSON-RL': 'JSON', 'MBbloom--': 'Bloom filter', 'MBbloomCF': 'cuckoo filter',
-  'CMSk-TYPE': 'count-min sketch', 'TopK-TYPE': 'top-k', 'TDIS-TYPE': 't-digest', 'trietype0': 'suggestions',
+  ...Object.fromEntries(Object.entries(MODULE_TYPES).map(([type, {name}]) => [type, name])),
 };
 export const showType = (type) => TYPE_NAMES[type] ?? type;
 

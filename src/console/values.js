@@ -4,7 +4,7 @@
 import {dump, isText, revealJson, show, showName, size, toBytes, toText} from './bytes.js';
 import {showDocument} from './document.js';
 import {call} from './node.js';
-import {button, complaint, confirmFirst, edit, el, linkToOwner, loading, say, showType, table} from './parts.js';
+import {button, complaint, confirmFirst, edit, el, linkToOwner, loading, MODULE_TYPES, say, showType, table} from './parts.js';
 import {where} from './pulse.js';
 
 const PAGE = 100;
@@ -237,10 +237,8 @@ function showEditableDocument(place, about) {
 
 /* ---- Sketches ---- */
 
-const SKETCHES = {'MBbloom--': 'BF', 'MBbloomCF': 'CF', 'CMSk-TYPE': 'CMS', 'TopK-TYPE': 'TOPK', 'TDIS-TYPE': 'TDIGEST'};
-
 async function showSketch(place, {key, type, db}) {
-  const command = `${SKETCHES[type]}.INFO`;
+  const command = MODULE_TYPES[type].info;
   const info = await call([command, key], where(db));
   place.append(table(command, ['Property', 'Value'], [...info].map(([name, value]) => [name, String(value ?? 'none')])));
 }
@@ -296,7 +294,7 @@ export async function openKey(place, key, db, close, isReload = false) {
     body.append(el('p', {class: 'bar'}, el('span', {}, `${showType(type)}, ${life}`),
       el('span', {class: 'buttons'}, button('Time to live', () => changeLife(about, left)),
         button('Delete key', () => remove(about, close), {class: 'danger'}))));
-    await (SHOW[type] ?? (type in SKETCHES ? showSketch : showContainer))(body, about);
+    await (SHOW[type] ?? (type in MODULE_TYPES ? showSketch : showContainer))(body, about);
   } catch (refusal) {
     body.append(complaint(refusal.message), ...linkToOwner(refusal));
   }

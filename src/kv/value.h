@@ -32,6 +32,9 @@
 enum value_type { VALUE_TYPE_TABLE(VALUE_TYPE_ENUM_ROW) VALUE_TYPE_COUNT };
 #undef VALUE_TYPE_ENUM_ROW
 
+/* Redis has this type and all later ones only with a module. */
+#define VALUE_TYPE_FIRST_OF_MODULES VALUE_TYPE_JSON
+
 /* Whether values of the type are stored as sorted sets (types/sorted_set.h). */
 static inline bool value_type_is_sorted(enum value_type type)
 {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "command/command_docs.h"
+#include "command/command_modules.h"
 #include "command/command_syntax.h"
 #include "manual/manual.h"
 
@@ -23,13 +24,7 @@ static const struct {
     {"bitmap", "Bitmaps"},
     {"hyperloglog", "HyperLogLog"},
     {"geo", "Geospatial"},
-    {"json", "JSON"},
-    {"search", "Search"},
-    {"bf", "Bloom filters"},
-    {"cf", "Cuckoo filters"},
-    {"cms", "Count-min sketches"},
-    {"topk", "Top-k"},
-    {"tdigest", "T-digests"},
+    {NULL, NULL}, /* the groups of modules */
     {"pubsub", "Pub/Sub"},
     {"transactions", "Transactions"},
     {"scripting", "Scripts and functions"},
@@ -89,16 +84,39 @@ static void append_row(const struct command *command, struct buf *out)
     buf_append_format(out, " |\n");
 }
 
+static void append_group(const char *name, const char *heading, struct buf *out)
+{
+    buf_append_format(out, "## %s\n\n", heading);
+    buf_append_format(out, "| Command | Description | ACL categories |\n|---|---|---|\n");
+    for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
+        const struct command *command = command_by_id(id);
+        if (!is_of_quorum(command) && strcmp(command->group, name) == 0) {
+            append_row(command, out);
+        }
+    }
+}
+
+static void append_module_groups(struct buf *out)
+{
+    for (uint32_t i = 0; module_at(i) != NULL; i++) {
+        for (enum value_type type = VALUE_TYPE_FIRST_OF_MODULES; type < VALUE_TYPE_COUNT; type++) {
+            const struct module_type *about = module_type_of(type);
+            if (about->module == module_at(i)) {
+                buf_append_byte(out, '\n');
+                append_group(about->group, about->heading, out);
+            }
+        }
+    }
+}
+
 void manual_reference_groups(struct buf *out)
 {
     for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {
-        buf_append_format(out, "%s## %s\n\n", i == 0 ? "" : "\n", groups[i].heading);
-        buf_append_format(out, "| Command | Description | ACL categories |\n|---|---|---|\n");
-        for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
-            const struct command *command = command_by_id(id);
-            if (!is_of_quorum(command) && strcmp(command->group, groups[i].name) == 0) {
-                append_row(command, out);
-            }
+        if (groups[i].name == NULL) {
+            append_module_groups(out);
+        } else {
+            buf_append_format(out, "%s", i == 0 ? "" : "\n");
+            append_group(groups[i].name, groups[i].heading, out);
         }
     }
 }

@@ -5,7 +5,7 @@
  * The first byte selects the type. Each step is a kind, a size and that many bytes.
  */
 #include "base/level.h"
-#include "command/rdb/module_codec.h"
+#include "command/module_types.h"
 #include "command/sketch/sketch_support.h"
 #include "fuzz/fuzz.h"
 
@@ -79,7 +79,7 @@ static void insert(struct slice bytes)
 
 static const struct module_codec *codec(void)
 {
-    return type == VALUE_TYPE_BLOOM ? &bloom_codec : &cuckoo_codec;
+    return &module_type_of(type)->codec;
 }
 
 /* Replaces the filter if the fields are valid. */

@@ -7,7 +7,7 @@
  */
 #include "base/level.h"
 #include "command/meter.h"
-#include "command/rdb/module_codec.h"
+#include "command/module_types.h"
 #include "fuzz/fuzz.h"
 #include "kv/block/block_array.h"
 #include "kv/keyspace/keyspace_change.h"
@@ -17,16 +17,15 @@ enum { WORDS_MAX = 32, EXPANDED_BYTES_MAX = 64 * 1024 };
 
 static const struct form {
     enum value_type type;
-    const struct module_codec *codec;
     const char *commands; /* each ends in the word ";" */
 } forms[] = {
-    {VALUE_TYPE_CMS, &count_min_codec,
+    {VALUE_TYPE_CMS,
      "cms.info k ; cms.incrby k a 1 b 4000000000 ; cms.query k a c ; cms.merge k 2 k k ; "
      "cms.merge k 2 k k weights 3 -2 ;"},
-    {VALUE_TYPE_TOP_K, &top_k_codec,
+    {VALUE_TYPE_TOP_K,
      "topk.info k ; topk.list k withcount ; topk.query k a b ; topk.add k a b c a ; "
      "topk.incrby k d 300 a 0 e 900 ; topk.count k a d ; topk.list k ;"},
-    {VALUE_TYPE_T_DIGEST, &t_digest_codec,
+    {VALUE_TYPE_T_DIGEST,
      "tdigest.info k ; tdigest.quantile k 0 0.01 0.3 0.9 0.99 1 ; tdigest.cdf k -1e308 0 2 1e308 ; "
      "tdigest.rank k -1 2 9 ; tdigest.revrank k 1.5 ; tdigest.byrank k 1 2 ; tdigest.byrevrank k 1 "
      "; tdigest.trimmed_mean k 0.1 0.8 ; tdigest.add k 1 2 2 1e308 -1e308 0 -0 3 4 5 6 7 8 9 2 2 ; "
@@ -36,7 +35,7 @@ static const struct form {
 /* The choices from SUGGESTIONS_CHOICE on, which also give the version. They have no raw form. */
 enum { SUGGESTIONS_CHOICE = 253 };
 static const struct form suggestions = {
-    VALUE_TYPE_SUGGESTIONS, &suggestions_codec,
+    VALUE_TYPE_SUGGESTIONS,
     "ft.suglen k ; ft.sugget k a withscores withpayloads ; ft.sugget k äb fuzzy trim max 3 ; "
     "ft.sugadd k a 1 incr ; ft.sugadd k Bb 2 payload p ; ft.sugdel k a ; ft.sugget k b fuzzy ;"};
 
@@ -90,7 +89,7 @@ static bool load(struct keyspace *keyspace, const struct form *form, struct slic
         block_array_resize(container, input.size);
         block_array_write(container, 0, input);
     } else {
-        form->codec->read(&reader, container);
+        module_type_of(form->type)->codec.read(&reader, container);
     }
     buf_deinit(&reader.scratch);
     if (reader.problem != NULL || input.size == 0) {
@@ -106,10 +105,11 @@ static void check_round_trip(struct keyspace *keyspace, const struct form *form,
 {
     struct buf once = {0};
     struct buf twice = {0};
-    form->codec->write(find(keyspace), &once);
+    module_type_of(form->type)->codec.write(find(keyspace), &once);
     if (is_loaded) {
-        FUZZ_CHECK(load(keyspace, form, buf_slice(&once), false, form->codec->version));
-        form->codec->write(find(keyspace), &twice);
+        FUZZ_CHECK(load(keyspace, form, buf_slice(&once), false,
+                        module_type_of(form->type)->codec.version));
+        module_type_of(form->type)->codec.write(find(keyspace), &twice);
         FUZZ_CHECK(slice_equals(buf_slice(&once), buf_slice(&twice)));
     }
     buf_deinit(&once);

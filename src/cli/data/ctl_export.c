@@ -160,6 +160,17 @@ static void print_done(const struct export_rdb *rdb, FILE *to)
     }
 }
 
+static enum ctl_exit refuse_omit(void)
+{
+    struct buf text = {0};
+    buf_append_format(&text, "--omit takes modules, or a list such as indexes,json of these: ");
+    export_omit_list_names(&text);
+    buf_append_byte(&text, '\0');
+    const enum ctl_exit answer = ctl_usage("export", (const char *)buf_slice(&text).bytes);
+    buf_deinit(&text);
+    return answer;
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     bool is_pipe = strcmp(options->arguments[0], "-") == 0;
@@ -171,9 +182,7 @@ static enum ctl_exit run(const struct ctl_options *options)
         return ctl_usage("export", "--rdb-version takes 10 (Redis 7.0) or 12 (Redis 7.4)");
     }
     if (options->omit[0] != '\0' && !export_omit_parse(options->omit, &rdb.omit)) {
-        return ctl_usage("export",
-                         "--omit takes modules, or a list such as indexes,json of these: "
-                         "indexes, json, sketches, bloom, cuckoo, cms, topk, tdigest, suggestions");
+        return refuse_omit();
     }
     if (options->backup != NULL && (options->given & CTL_OPTIONS_NODE) != 0) {
         return ctl_usage("export", "--from reads a backup, so it takes no connection options");
@@ -223,9 +232,9 @@ const struct ctl_command ctl_command_export = {
             "                   needs Redis 7.4, and keeps them. Default: 12 if a hash\n"
             "                   field has a TTL, otherwise 10\n"
             "  --omit LIST      leave out what the target Redis lacks, and print the counts.\n"
-            "                   LIST has commas between any of: indexes, json, bloom,\n"
-            "                   cuckoo, cms, topk and tdigest. 'sketches' means the last\n"
-            "                   five, and 'modules' all, for a Redis without modules.\n"
+            "                   LIST has commas between names such as indexes and json. An\n"
+            "                   export prints the names that apply. 'sketches' means all\n"
+            "                   filters and sketches, and 'modules' all that needs a module.\n"
             "                   Repeating the option adds to the list\n"
             "  -f, --force      replace FILE if it exists\n\n" SOURCE_HELP,
     .exits = "0 success; 1 the node refused or is unreachable, or the backup is\n"

@@ -4,49 +4,48 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/buf.h"
+#include "command/module_types.h"
 
-#define INDEXES VALUE_TYPE_COUNT
+/* The kinds of data that need a module are the search indexes, and then the types of modules. */
+enum { INDEXES = VALUE_TYPE_FIRST_OF_MODULES - 1 };
 
-_Static_assert(VALUE_TYPE_COUNT == VALUE_TYPE_SUGGESTIONS + 1, "does the new type need a module?");
+static const struct module_type *kind_at(uint32_t at)
+{
+    static const struct module_type indexes = {
+        .name = "indexes", .one = "search index", .many = "search indexes"};
+    return at == INDEXES ? &indexes : module_type_of(at);
+}
 
-static const struct kind {
-    const char *name;
-    const char *group; /* a second name that it shares with others */
-    enum value_type type;
-    const char *one;
-    const char *many;
-} kinds[] = {
-    {"indexes", NULL, INDEXES, "search index", "search indexes"},
-    {"json", NULL, VALUE_TYPE_JSON, "JSON document", "JSON documents"},
-    {"bloom", "sketches", VALUE_TYPE_BLOOM, "Bloom filter", "Bloom filters"},
-    {"cuckoo", "sketches", VALUE_TYPE_CUCKOO, "cuckoo filter", "cuckoo filters"},
-    {"cms", "sketches", VALUE_TYPE_CMS, "count-min sketch", "count-min sketches"},
-    {"topk", "sketches", VALUE_TYPE_TOP_K, "top-k list", "top-k lists"},
-    {"tdigest", "sketches", VALUE_TYPE_T_DIGEST, "t-digest", "t-digests"},
-    {"suggestions", NULL, VALUE_TYPE_SUGGESTIONS, "list of suggestions", "lists of suggestions"},
-};
-
-enum { KINDS = sizeof(kinds) / sizeof(kinds[0]) };
-
-static bool is_named(const struct kind *kind, struct slice name)
+static bool is_named(const struct module_type *kind, struct slice name)
 {
     return slice_equals(name, SLICE_LITERAL("modules")) ||
            slice_equals(name, slice_of_string(kind->name)) ||
-           (kind->group != NULL && slice_equals(name, slice_of_string(kind->group)));
+           (kind->family != NULL && slice_equals(name, slice_of_string(kind->family)));
 }
 
 static bool add_name(struct slice name, struct export_omit *omit)
 {
     bool is_known = false;
-    for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
-        if (is_named(kind, name)) {
+    for (uint32_t at = INDEXES; at < VALUE_TYPE_COUNT; at++) {
+        if (is_named(kind_at(at), name)) {
             is_known = true;
-            omit->has_indexes |= kind->type == INDEXES;
-            omit->types |= kind->type == INDEXES ? 0 : 1u << kind->type;
+            omit->has_indexes |= at == INDEXES;
+            omit->types |= at == INDEXES ? 0 : 1u << at;
         }
     }
     return is_known;
+}
+
+void export_omit_list_names(struct buf *out)
+{
+    buf_append_format(out, "%s", kind_at(INDEXES)->name);
+    for (uint32_t at = INDEXES + 1; at < VALUE_TYPE_COUNT; at++) {
+        const char *family = kind_at(at)->family;
+        if (family != NULL && !is_named(kind_at(at - 1), slice_of_string(family))) {
+            buf_append_format(out, ", %s", family);
+        }
+        buf_append_format(out, ", %s", kind_at(at)->name);
+    }
 }
 
 bool export_omit_parse(const char *list, struct export_omit *out)
@@ -69,10 +68,10 @@ void export_omit_report(const struct export_omit *omit, const struct export_foun
     struct buf omitted = {0};
     struct buf kept = {0};
     struct buf names = {0};
-    for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
-        const bool is_type = kind->type != INDEXES;
-        const uint64_t count = is_type ? found->keys_counts[kind->type] : found->indexes_count;
-        const bool is_omitted = is_type ? (omit->types >> kind->type & 1) != 0 : omit->has_indexes;
+    for (uint32_t at = INDEXES; at < VALUE_TYPE_COUNT; at++) {
+        const struct module_type *kind = kind_at(at);
+        const uint64_t count = at != INDEXES ? found->keys_counts[at] : found->indexes_count;
+        const bool is_omitted = at != INDEXES ? (omit->types >> at & 1) != 0 : omit->has_indexes;
         struct buf *list = is_omitted ? &omitted : &kept;
         if (count > 0) {
             buf_append_format(list, "%s%" PRIu64 " %s", buf_size(list) == 0 ? "" : ", ", count,

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "base/buf.h"
 #include "base/result.h"
 #include "kv/value.h"
 
@@ -22,6 +23,9 @@ struct export_found {
 
 /* Reads a list such as "indexes,json". False: it has an unknown or empty name. */
 MUST_CHECK bool export_omit_parse(const char *list, struct export_omit *out);
+
+/* Appends the names that such a list may have, with commas between them. */
+void export_omit_list_names(struct buf *out);
 
 /* Prints what was left out, and what remains that needs a module, with the --omit for it. */
 void export_omit_report(const struct export_omit *omit, const struct export_found *found, FILE *to);

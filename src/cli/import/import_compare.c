@@ -6,6 +6,7 @@
 
 #include "cli/ctl_reply.h"
 #include "cli/import/import_compare_internal.h"
+#include "command/module_types.h"
 
 enum {
     SAMPLE_KEYS = 1000,
@@ -26,23 +27,26 @@ static bool keep_alive(struct comparison *comparison)
            import_target_keep_paused(&live->target) == CTL_OK;
 }
 
+/* Whether an error is about one key, which may just have expired. */
+static bool is_about_a_key(const char *error)
+{
+    static const char *const errors[] = {"ERR no such key", "NOGROUP", "WRONGTYPE", NULL};
+    bool is_found = import_error_is_one_of(error, errors);
+    for (enum value_type type = VALUE_TYPE_FIRST_OF_MODULES; type < VALUE_TYPE_COUNT; type++) {
+        const char *const missing[] = {module_type_of(type)->missing_error, NULL};
+        is_found |= import_error_is_one_of(error, missing);
+    }
+    return is_found;
+}
+
 bool comparison_ask_source(struct comparison *comparison, struct import_pipeline *query)
 {
-    /* These errors are about one key, which may just have expired. */
-    static const char *const about_a_key[] = {"ERR no such key",
-                                              "NOGROUP",
-                                              "WRONGTYPE",
-                                              "ERR not found",
-                                              "CMS: key does not exist",
-                                              "TopK: key does not exist",
-                                              "ERR T-Digest: key does not exist",
-                                              NULL};
     if (!keep_alive(comparison) || !import_control_query(&comparison->feed->control, query)) {
         return false;
     }
     for (uint32_t i = 0; i < query->count; i++) {
         const redisReply *reply = query->replies[i];
-        if (reply->type == REDIS_REPLY_ERROR && !import_error_is_one_of(reply->str, about_a_key)) {
+        if (reply->type == REDIS_REPLY_ERROR && !is_about_a_key(reply->str)) {
             (void)import_source_complain(&comparison->feed->source, reply->str);
             return false;
         }

@@ -12,6 +12,7 @@
 #include "cli/ctl_clock.h"
 #include "cli/ctl_reply.h"
 #include "cli/import/import_compare_internal.h"
+#include "command/module_types.h"
 #include "kv/json/json_parse.h"
 
 enum {
@@ -28,50 +29,19 @@ enum {
 
 const char comparison_extra_key[] = "it exists only in the cluster";
 
-enum type {
-    STRING,
-    LIST,
-    ZSET,
-    SET,
-    HASH,
-    STREAM,
-    JSON,
-    BLOOM,
-    CUCKOO,
-    CMS,
-    TOP_K,
-    T_DIGEST,
-    SUGGESTIONS,
-    TYPES
-};
-
-enum { FIELDS_MAX = 5 };
-
+/* The other types of modules have no pages, and their descriptors say how they are compared. */
 static const struct {
-    const char *name;
     const char *size;   /* the command for its size */
     const char *page;   /* the command for a page of it */
     const char *lookup; /* the command that finds the source's page in the cluster; NULL: `page` */
-    /* Those of a sketch's INFO that do not depend on randomness or on the server's version. */
-    const char *fields[FIELDS_MAX];
-} types[TYPES] = {
-    [STRING] = {"string", "STRLEN", .page = "GETRANGE"},
-    [LIST] = {"list", "LLEN", .page = "LRANGE"},
-    [ZSET] = {"zset", "ZCARD", .page = "ZRANGE"},
-    [SET] = {"set", "SCARD", .page = "SSCAN", .lookup = "SMISMEMBER"},
-    [HASH] = {"hash", "HLEN", .page = "HSCAN", .lookup = "HMGET"},
-    [STREAM] = {"stream", "XLEN", .page = "XRANGE"},
-    [JSON] = {"ReJSON-RL", "EXISTS", .page = "JSON.GET"},
-    [BLOOM] = {"MBbloom--", "BF.INFO",
-               .fields = {"Capacity", "Number of filters", "Number of items inserted",
-                          "Expansion rate"}},
-    [CUCKOO] = {"MBbloomCF", "CF.INFO",
-                .fields = {"Number of buckets", "Number of filters", "Bucket size",
-                           "Number of items inserted", "Expansion rate"}},
-    [CMS] = {"CMSk-TYPE", "CMS.INFO", .fields = {"width", "depth", "count"}},
-    [TOP_K] = {"TopK-TYPE", "TOPK.INFO", .fields = {"k", "width", "depth"}},
-    [T_DIGEST] = {"TDIS-TYPE", "TDIGEST.INFO", .fields = {"Compression", "Observations"}},
-    [SUGGESTIONS] = {"trietype0", .size = "FT.SUGLEN"},
+} types[VALUE_TYPE_COUNT] = {
+    [VALUE_TYPE_STRING] = {"STRLEN", .page = "GETRANGE"},
+    [VALUE_TYPE_LIST] = {"LLEN", .page = "LRANGE"},
+    [VALUE_TYPE_ZSET] = {"ZCARD", .page = "ZRANGE"},
+    [VALUE_TYPE_SET] = {"SCARD", .page = "SSCAN", .lookup = "SMISMEMBER"},
+    [VALUE_TYPE_HASH] = {"HLEN", .page = "HSCAN", .lookup = "HMGET"},
+    [VALUE_TYPE_STREAM] = {"XLEN", .page = "XRANGE"},
+    [VALUE_TYPE_JSON] = {.page = "JSON.GET"},
 };
 
 enum step {
@@ -90,7 +60,7 @@ enum step {
 struct key {
     struct slice name;
     enum step step;
-    enum type type;
+    enum value_type type;
     uint64_t size;
     uint64_t at;        /* elements that were compared; bytes, for a string */
     uint64_t page;      /* the size of the next page, in the same unit */
@@ -109,8 +79,11 @@ static const redisReply *scanned(const redisReply *reply)
 
 static void ask_page(const struct key *key, struct import_pipeline *query)
 {
-    bool is_indexed = key->type == STRING || key->type == LIST || key->type == ZSET;
-    size_t arguments = key->type == STREAM ? 5 : key->type == STRING || key->type == LIST ? 3 : 4;
+    bool is_indexed = key->type == VALUE_TYPE_STRING || key->type == VALUE_TYPE_LIST ||
+                      key->type == VALUE_TYPE_ZSET;
+    size_t arguments = key->type == VALUE_TYPE_STREAM                                   ? 5
+                       : key->type == VALUE_TYPE_STRING || key->type == VALUE_TYPE_LIST ? 3
+                                                                                        : 4;
     (void)import_pipeline_begin(query, types[key->type].page, arguments);
     import_pipeline_add(query, key->name);
     if (is_indexed) {
@@ -119,8 +92,8 @@ static void ask_page(const struct key *key, struct import_pipeline *query)
     } else {
         import_pipeline_add_text(query, key->cursor);
     }
-    if (key->type == ZSET || key->type == STREAM) {
-        import_pipeline_add_text(query, key->type == ZSET ? "WITHSCORES" : "+");
+    if (key->type == VALUE_TYPE_ZSET || key->type == VALUE_TYPE_STREAM) {
+        import_pipeline_add_text(query, key->type == VALUE_TYPE_ZSET ? "WITHSCORES" : "+");
     }
     if (!is_indexed) {
         import_pipeline_add_text(query, "COUNT");
@@ -133,7 +106,7 @@ static void ask_members(const struct key *key, const redisReply *page,
                         struct import_pipeline *query)
 {
     bool has_count = key->step == STEP_FIELD_TIMES;
-    size_t stride = key->type == HASH ? 2 : 1;
+    size_t stride = key->type == VALUE_TYPE_HASH ? 2 : 1;
     size_t count = page == NULL ? 0 : page->elements / stride;
     if (count == 0) {
         (void)import_pipeline_begin(query, "PING", 0);
@@ -165,12 +138,15 @@ static void ask(const struct comparison *comparison, const struct key *key, cons
                                   key->name);
         return;
     case STEP_SIZE:
-        if (key->type == JSON && there != NULL) { /* RedisJSON would walk the whole document */
+        if (key->type == VALUE_TYPE_JSON &&
+            there != NULL) { /* RedisJSON would walk the whole document */
             (void)import_pipeline_begin(query, "MEMORY", 2);
             import_pipeline_add_text(query, "USAGE");
             import_pipeline_add(query, key->name);
         } else {
-            (void)import_pipeline_ask(query, types[key->type].size, key->name);
+            const struct module_type *about = module_type_of(key->type);
+            (void)import_pipeline_ask(
+                query, about != NULL ? about->summary_command : types[key->type].size, key->name);
         }
         return;
     case STEP_DOCUMENT:
@@ -249,12 +225,13 @@ static bool are_same_document(const redisReply *a, const redisReply *b)
 }
 
 /* The sizes are equal, so a set or hash that has all elements of the source has no others. */
-static bool has_members(enum type type, const redisReply *page, const redisReply *found)
+static bool has_members(enum value_type type, const redisReply *page, const redisReply *found)
 {
-    bool is_same = page != NULL && found->elements == page->elements / (type == HASH ? 2 : 1);
+    bool is_same =
+        page != NULL && found->elements == page->elements / (type == VALUE_TYPE_HASH ? 2 : 1);
     for (size_t i = 0; is_same && i < found->elements; i++) {
-        is_same = type == HASH ? are_same(page->element[2 * i + 1], found->element[i])
-                               : found->element[i]->integer == 1;
+        is_same = type == VALUE_TYPE_HASH ? are_same(page->element[2 * i + 1], found->element[i])
+                                          : found->element[i]->integer == 1;
     }
     return is_same;
 }
@@ -333,7 +310,7 @@ static void pass_page(struct key *key, const redisReply *there)
     key->at += key->page;
     if (types[key->type].lookup != NULL) {
         next = strcmp(there->element[0]->str, "0") == 0 ? NULL : there->element[0]->str;
-    } else if (key->type == STREAM) {
+    } else if (key->type == VALUE_TYPE_STREAM) {
         /* The next page repeats this entry, because exclusive ranges need Redis 6.2. */
         const redisReply *last =
             there->elements == key->page ? there->element[key->page - 1] : NULL;
@@ -342,32 +319,31 @@ static void pass_page(struct key *key, const redisReply *there)
         next = "more";
     }
     (void)snprintf(key->cursor, sizeof(key->cursor), "%s", next == NULL ? "" : next);
-    key->page = key->type == STRING ? PAGE_BYTES : next_page_size(key->page, there);
+    key->page = key->type == VALUE_TYPE_STRING ? PAGE_BYTES : next_page_size(key->page, there);
 }
 
 static enum step step_after_page(const struct comparison *comparison, const struct key *key)
 {
-    uint64_t sample = key->type == STRING ? SAMPLE_BYTES : SAMPLE_ELEMENTS;
+    uint64_t sample = key->type == VALUE_TYPE_STRING ? SAMPLE_BYTES : SAMPLE_ELEMENTS;
     if (key->cursor[0] != '\0' && (comparison->is_full || key->at < sample)) {
         return STEP_PAGE;
     }
-    return key->type == STREAM && comparison->is_full ? STEP_LAST_ID : STEP_DONE;
+    return key->type == VALUE_TYPE_STREAM && comparison->is_full ? STEP_LAST_ID : STEP_DONE;
 }
 
 static const char *check_type(const struct comparison *comparison, struct key *key,
                               const redisReply *there, const redisReply *here)
 {
     key->type = 0;
-    while (key->type < TYPES &&
-           !slice_equals(import_reply_text(there), slice_of_string(types[key->type].name))) {
+    while (key->type < VALUE_TYPE_COUNT &&
+           !slice_equals(import_reply_text(there), slice_of_string(value_type_name(key->type)))) {
         key->type++;
     }
     key->step = STEP_EXPIRY;
     if (slice_is_word(import_reply_text(there), "none")) {
         return comparison_extra_key;
     }
-    if (key->type ==
-        TYPES) { /* an unknown module's type, which the import has reported as not taken */
+    if (key->type == VALUE_TYPE_COUNT) { /* the import has reported the key as not taken */
         key->step = STEP_DONE;
         return comparison->named_bytes > 0 ? NULL : "its type is not supported";
     }
@@ -380,15 +356,16 @@ static const char *check_type(const struct comparison *comparison, struct key *k
 static const char *check_size(const struct comparison *comparison, struct key *key,
                               const redisReply *there, const redisReply *here)
 {
-    const char *const *fields = types[key->type].fields;
-    if (key->type == JSON) {
+    const struct module_type *about = module_type_of(key->type);
+    if (key->type == VALUE_TYPE_JSON) {
         key->size = (uint64_t)here->integer;
         key->step = comparison->is_full || key->size <= SAMPLE_BYTES ? STEP_DOCUMENT : STEP_DONE;
         return NULL;
     }
-    if (fields[0] != NULL) {
+    if (about != NULL && about->summary_fields[0] != NULL) {
+        const char *const *fields = about->summary_fields;
         bool is_same = true;
-        for (size_t i = 0; is_same && i < FIELDS_MAX && fields[i] != NULL; i++) {
+        for (size_t i = 0; is_same && i < MODULE_TYPE_FIELDS_MAX && fields[i] != NULL; i++) {
             is_same = have_same_field(there, here, fields[i]);
         }
         key->step = STEP_DONE;
@@ -396,8 +373,9 @@ static const char *check_size(const struct comparison *comparison, struct key *k
     }
     key->step = types[key->type].page != NULL ? STEP_PAGE : STEP_DONE;
     key->size = (uint64_t)there->integer;
-    key->page = key->type == STRING ? PAGE_BYTES : PAGE_ELEMENTS_FIRST;
-    (void)snprintf(key->cursor, sizeof(key->cursor), "%s", key->type == STREAM ? "-" : "0");
+    key->page = key->type == VALUE_TYPE_STRING ? PAGE_BYTES : PAGE_ELEMENTS_FIRST;
+    (void)snprintf(key->cursor, sizeof(key->cursor), "%s",
+                   key->type == VALUE_TYPE_STREAM ? "-" : "0");
     return are_same(there, here) ? NULL : "its size differs in the cluster";
 }
 
@@ -406,14 +384,14 @@ static const char *check_page(const struct comparison *comparison, struct key *k
                               redisReply **there, const redisReply *here)
 {
     bool is_same = types[key->type].lookup != NULL ? has_members(key->type, scanned(*there), here)
-                   : key->type == ZSET             ? have_same_scores(*there, here)
+                   : key->type == VALUE_TYPE_ZSET  ? have_same_scores(*there, here)
                                                    : are_same(*there, here);
     if (!is_same) {
         return "its value differs in the cluster";
     }
     pass_page(key, *there);
     key->step = step_after_page(comparison, key);
-    if (key->type == HASH && comparison->has_field_times) {
+    if (key->type == VALUE_TYPE_HASH && comparison->has_field_times) {
         freeReplyObject(key->fields);
         key->fields = *there;
         *there = NULL;

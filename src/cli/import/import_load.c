@@ -110,8 +110,7 @@ static struct import_plan plan_module(const struct import_target *target,
                                       const struct import_rdb_item *item)
 {
     if (target->limits.level < value_operations_of(item->module->type)->level) {
-        return refuse(
-            "JSON, filters, sketches and suggestions need a later version of Quorum on all nodes");
+        return refuse("its type needs a later version of Quorum on all nodes");
     }
     if (item->is_document && target->limits.lacks_json) {
         return refuse(import_needs_json);

@@ -3,7 +3,7 @@
  * Version 3 is the JSON text. Version 2 adds the definition of an index, which RedisJSON ignores
  * too. Version 4 is CBOR.
  */
-#include "command/rdb/module_codec.h"
+#include "command/module_types.h"
 #include "kv/json/json_cbor.h"
 #include "kv/json/json_change.h"
 #include "kv/json/json_parse.h"
@@ -71,5 +71,16 @@ static void read_value(struct module_reader *reader, struct container *container
     }
 }
 
-const struct module_codec json_codec = {
-    .version = VERSION_TEXT, .write = write_value, .read = read_value};
+static const struct module json_module = {"ReJSON", 20808, .position = 0, .is_optional = true};
+
+const struct module_type json_module_type = {
+    .module = &json_module,
+    .codec = {.version = VERSION_TEXT, .write = write_value, .read = read_value},
+    .category = "json",
+    .group = "json",
+    .heading = "JSON",
+    .name = "json",
+    .one = "JSON document",
+    .many = "JSON documents",
+    .summary_command = "EXISTS",
+};

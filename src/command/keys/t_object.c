@@ -31,7 +31,7 @@ void handle_object_encoding(struct command_context *context)
     const struct item *item = find_object(context);
     if (item != NULL) {
         const struct item_facts facts = keyspace_item_facts(item);
-        const bool is_of_module = value_operations_of(facts.type)->codec != NULL;
+        const bool is_of_module = value_operations_of(facts.type)->module_type != NULL;
         reply_bulk_string(context->reply,
                           value_encoding_name(is_of_module ? VALUE_ENCODING_RAW : facts.encoding));
     }

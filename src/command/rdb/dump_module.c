@@ -1,14 +1,13 @@
 /* dump_module.c -- the frame around the fields of a module's value: see dump_internal.h. */
 #include "base/level.h"
+#include "command/module_types.h"
 #include "command/rdb/dump_internal.h"
-#include "command/rdb/module_codec.h"
-#include "command/value_types.h"
 #include "kv/block/block_array.h"
 
 enum value_type module_find_type(uint64_t id)
 {
     for (enum value_type type = 0; type < VALUE_TYPE_COUNT; type++) {
-        if (value_operations_of(type)->codec != NULL &&
+        if (module_type_of(type) != NULL &&
             rdb_module_id(value_type_name(type), (uint32_t)(id % RDB_MODULE_VERSIONS)) == id) {
             return type;
         }
@@ -27,7 +26,7 @@ static enum value_type find_type(const struct keyspace *keyspace, uint64_t id)
 
 void dump_put_module(struct buf *out, const struct container *container)
 {
-    const struct module_codec *codec = value_operations_of(container->type)->codec;
+    const struct module_codec *codec = &module_type_of(container->type)->codec;
     rdb_put_length(out, rdb_module_id(value_type_name(container->type), codec->version));
     codec->write(container, out);
     rdb_put_length(out, RDB_MODULE_END);
@@ -37,7 +36,7 @@ static const char *read_fields(struct module_reader fields, uint64_t id,
                                struct container *container)
 {
     fields.version = (uint32_t)(id % RDB_MODULE_VERSIONS);
-    value_operations_of(container->type)->codec->read(&fields, container);
+    module_type_of(container->type)->codec.read(&fields, container);
     (void)module_require(&fields, rdb_get_length(fields.bytes) == RDB_MODULE_END,
                          "it has more fields than its version has");
     buf_deinit(&fields.scratch);

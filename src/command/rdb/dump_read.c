@@ -96,7 +96,8 @@ static enum value_type find_type(uint8_t rdb_type)
 {
     for (enum value_type type = 0; type < VALUE_TYPE_COUNT; type++) {
         const struct value_operations *row = value_operations_of(type);
-        if (row->codec == NULL && rdb_kind_of((uint8_t)row->rdb_type) == rdb_kind_of(rdb_type)) {
+        if (row->module_type == NULL &&
+            rdb_kind_of((uint8_t)row->rdb_type) == rdb_kind_of(rdb_type)) {
             return type;
         }
     }

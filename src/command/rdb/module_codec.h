@@ -50,12 +50,4 @@ enum value_type module_find_type(uint64_t id);
 const char *module_read(struct bytes_reader *bytes, uint64_t id, uint64_t room,
                         struct container *container);
 
-extern const struct module_codec json_codec;
-extern const struct module_codec bloom_codec;
-extern const struct module_codec cuckoo_codec;
-extern const struct module_codec count_min_codec;
-extern const struct module_codec top_k_codec;
-extern const struct module_codec t_digest_codec;
-extern const struct module_codec suggestions_codec;
-
 #endif

@@ -5,7 +5,7 @@
 
 #include "base/limits.h"
 #include "base/pause.h"
-#include "command/rdb/module_codec.h"
+#include "command/module_types.h"
 #include "search/words/tokenizer.h"
 
 enum { TEXT_CHARACTERS_MAX = 255, TEXT_BYTES_MAX = 512 };
@@ -175,5 +175,17 @@ static void read_value(struct module_reader *reader, struct container *container
     buf_deinit(&member);
 }
 
-const struct module_codec suggestions_codec = {
-    .version = VERSION_PAYLOADS, .write = write_value, .read = read_value};
+static const struct module search_module = {"search", 21015, .position = 1, .is_optional = true};
+
+/* Suggestions are the only keys of their module, so the type stands for all FT commands. */
+const struct module_type suggestions_module_type = {
+    .module = &search_module,
+    .codec = {.version = VERSION_PAYLOADS, .write = write_value, .read = read_value},
+    .category = "search",
+    .group = "search",
+    .heading = "Search",
+    .name = "suggestions",
+    .one = "list of suggestions",
+    .many = "lists of suggestions",
+    .summary_command = "FT.SUGLEN",
+};

@@ -1,6 +1,6 @@
 /* bloom_codec.c -- the RDB encoding of a Bloom filter: MBbloom--, versions 0 to 4. */
-#include "command/rdb/module_codec.h"
 #include "command/sketch/bloom.h"
+#include "command/sketch/sketch_module.h"
 
 /* The versions that added fields. */
 enum { VERSION_BITS = 1, VERSION_FLAGS = 2, VERSION_EXPANSION = 4 };
@@ -72,5 +72,20 @@ static void read_value(struct module_reader *reader, struct container *container
                          "the Bloom filter's layers do not match its header");
 }
 
-const struct module_codec bloom_codec = {
-    .version = VERSION_EXPANSION, .write = write_value, .read = read_value};
+const struct module sketch_module = {"bf", 20820, .position = 2};
+
+const struct module_type bloom_module_type = {
+    .module = &sketch_module,
+    .codec = {.version = VERSION_EXPANSION, .write = write_value, .read = read_value},
+    .category = "bloom",
+    .group = "bf",
+    .heading = "Bloom filters",
+    .name = "bloom",
+    .family = "sketches",
+    .one = "Bloom filter",
+    .many = "Bloom filters",
+    .summary_command = "BF.INFO",
+    .summary_fields = {"Capacity", "Number of filters", "Number of items inserted",
+                       "Expansion rate"},
+    .missing_error = "ERR not found",
+};

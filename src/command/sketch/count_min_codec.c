@@ -1,7 +1,7 @@
 /* count_min_codec.c -- the RDB encoding of a count-min sketch: width, depth, total and counters. */
 #include "base/min_max.h"
-#include "command/rdb/module_codec.h"
 #include "command/sketch/count_min.h"
+#include "command/sketch/sketch_module.h"
 #include "command/sketch/sketch_support.h"
 
 /* Redis 8.12 added the size of a counter, which was 4 bytes. */
@@ -68,4 +68,17 @@ static void read_value(struct module_reader *reader, struct container *container
     }
 }
 
-const struct module_codec count_min_codec = {.write = write_value, .read = read_value};
+const struct module_type count_min_module_type = {
+    .module = &sketch_module,
+    .codec = {.write = write_value, .read = read_value},
+    .category = "cms",
+    .group = "cms",
+    .heading = "Count-min sketches",
+    .name = "cms",
+    .family = "sketches",
+    .one = "count-min sketch",
+    .many = "count-min sketches",
+    .summary_command = "CMS.INFO",
+    .summary_fields = {"width", "depth", "count"},
+    .missing_error = "CMS: key does not exist",
+};

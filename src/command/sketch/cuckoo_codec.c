@@ -1,6 +1,6 @@
 /* cuckoo_codec.c -- the RDB encoding of a cuckoo filter: MBbloomCF, versions 0 to 4. */
-#include "command/rdb/module_codec.h"
 #include "command/sketch/cuckoo.h"
+#include "command/sketch/sketch_module.h"
 
 /* Earlier versions have the default parameters, and layers of equal size. */
 enum { VERSION_PARAMETERS = 4 };
@@ -56,5 +56,18 @@ static void read_value(struct module_reader *reader, struct container *container
     }
 }
 
-const struct module_codec cuckoo_codec = {
-    .version = VERSION_PARAMETERS, .write = write_value, .read = read_value};
+const struct module_type cuckoo_module_type = {
+    .module = &sketch_module,
+    .codec = {.version = VERSION_PARAMETERS, .write = write_value, .read = read_value},
+    .category = "cuckoo",
+    .group = "cf",
+    .heading = "Cuckoo filters",
+    .name = "cuckoo",
+    .family = "sketches",
+    .one = "cuckoo filter",
+    .many = "cuckoo filters",
+    .summary_command = "CF.INFO",
+    .summary_fields = {"Number of buckets", "Number of filters", "Bucket size",
+                       "Number of items inserted", "Expansion rate"},
+    .missing_error = "ERR not found",
+};

@@ -2,7 +2,7 @@
 #include <float.h>
 #include <math.h>
 
-#include "command/rdb/module_codec.h"
+#include "command/sketch/sketch_module.h"
 #include "command/sketch/t_digest.h"
 
 static void write_value(const struct container *container, struct buf *out)
@@ -153,4 +153,17 @@ static void read_value(struct module_reader *reader, struct container *container
     t_digest_close(&digest);
 }
 
-const struct module_codec t_digest_codec = {.write = write_value, .read = read_value};
+const struct module_type t_digest_module_type = {
+    .module = &sketch_module,
+    .codec = {.write = write_value, .read = read_value},
+    .category = "tdigest",
+    .group = "tdigest",
+    .heading = "T-digests",
+    .name = "tdigest",
+    .family = "sketches",
+    .one = "t-digest",
+    .many = "t-digests",
+    .summary_command = "TDIGEST.INFO",
+    .summary_fields = {"Compression", "Observations"},
+    .missing_error = "ERR T-Digest: key does not exist",
+};

@@ -1,6 +1,6 @@
 /* top_k_codec.c -- the RDB encoding of a top-k sketch: its shape, buckets, heap and items. */
 #include "base/pause.h"
-#include "command/rdb/module_codec.h"
+#include "command/sketch/sketch_module.h"
 #include "command/sketch/sketch_support.h"
 #include "command/sketch/top_k.h"
 
@@ -110,4 +110,17 @@ static void read_value(struct module_reader *reader, struct container *container
     }
 }
 
-const struct module_codec top_k_codec = {.write = write_value, .read = read_value};
+const struct module_type top_k_module_type = {
+    .module = &sketch_module,
+    .codec = {.write = write_value, .read = read_value},
+    .category = "topk",
+    .group = "topk",
+    .heading = "Top-k",
+    .name = "topk",
+    .family = "sketches",
+    .one = "top-k list",
+    .many = "top-k lists",
+    .summary_command = "TOPK.INFO",
+    .summary_fields = {"k", "width", "depth"},
+    .missing_error = "TopK: key does not exist",
+};

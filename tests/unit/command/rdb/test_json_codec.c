@@ -1,5 +1,5 @@
 /* test_json_codec.c -- the versions of the RDB encoding of JSON documents. */
-#include "command/rdb/module_codec.h"
+#include "command/module_types.h"
 #include "kv/json/json_limits.h"
 #include "kv/types/container_types.h"
 #include "lib/unit.h"
@@ -10,13 +10,13 @@ static const char *read_fields(uint32_t version, struct buf *fields, const char 
     struct bytes_reader bytes = bytes_reader_of(buf_slice(fields));
     struct module_reader reader = {.bytes = &bytes, .version = version};
     struct container *document = container_create(VALUE_TYPE_JSON, 1);
-    json_codec.read(&reader, document);
+    module_type_of(VALUE_TYPE_JSON)->codec.read(&reader, document);
     if (reader.problem == NULL) {
         struct buf written = {0};
         CU_ASSERT_EQUAL(bytes_left(&bytes), 0);
         buf_clear(fields);
         module_put_string(fields, slice_of_string(text));
-        json_codec.write(document, &written);
+        module_type_of(VALUE_TYPE_JSON)->codec.write(document, &written);
         CU_ASSERT(slice_equals(buf_slice(&written), buf_slice(fields)));
         buf_deinit(&written);
     }
@@ -35,7 +35,7 @@ static const char *read_string(uint32_t version, const char *field, const char *
 UNIT_TEST(json_codec, reads_versions_2_to_4)
 {
     const char *text = "{\"a\":[1,1.5]}";
-    CU_ASSERT_EQUAL(json_codec.version, 3);
+    CU_ASSERT_EQUAL(module_type_of(VALUE_TYPE_JSON)->codec.version, 3);
     CU_ASSERT_STRING_EQUAL(read_string(3, "{ \"a\": [1, 1.50] }", text), "");
     CU_ASSERT_STRING_EQUAL(read_string(4, "\xa1\x61\x61\xd8\x40\x42\x01\x02", "{\"a\":[1,2]}"), "");
     for (uint64_t has_index = 0; has_index < 2; has_index++) {

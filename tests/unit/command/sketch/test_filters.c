@@ -1,8 +1,8 @@
 /* test_filters.c -- Bloom and cuckoo filters: what their plays cannot show. */
 #include "base/level.h"
 #include "base/murmur.h"
+#include "command/module_types.h"
 #include "command/rdb/effects.h"
-#include "command/rdb/module_codec.h"
 #include "command/sketch/bloom.h"
 #include "command/sketch/cuckoo.h"
 #include "lib/unit_text.h"
@@ -77,8 +77,7 @@ static const char *load(struct keyspace *keyspace, enum value_type type, uint32_
     struct module_reader reader = {.bytes = &bytes, .version = version};
     struct keyspace_change change;
     (void)run("DEL k");
-    (type == VALUE_TYPE_BLOOM ? bloom_codec : cuckoo_codec)
-        .read(&reader, open_key(&change, keyspace, type));
+    module_type_of(type)->codec.read(&reader, open_key(&change, keyspace, type));
     (void)keyspace_change_end(&change);
     CU_ASSERT(reader.problem != NULL || bytes_left(&bytes) == 0);
     buf_deinit(fields);

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/level.h"
+#include "command/module_types.h"
 #include "command/rdb/dump_internal.h"
-#include "command/rdb/module_codec.h"
 #include "command/sketch/count_min.h"
 #include "command/sketch/t_digest.h"
 #include "command/sketch/top_k.h"
@@ -35,8 +35,7 @@ static void put_fields(struct buf *out, struct slice text)
 
 /* Returns the codec's problem, or else the reply to a command about the key "k". The fields are
  * read at the latest level after a first word "v0" or another version, and otherwise at level 5. */
-static const char *load(enum value_type type, const struct module_codec *codec, const char *fields,
-                        const char *command)
+static const char *load(enum value_type type, const char *fields, const char *command)
 {
     const bool is_strict = fields[0] != 'v';
     struct keyspace *keyspace = command_lab_open(is_strict ? LEVEL_MODULE_TYPES : LEVEL_LATEST);
@@ -47,7 +46,7 @@ static const char *load(enum value_type type, const struct module_codec *codec, 
     struct module_reader reader = {.bytes = &bytes,
                                    .version = is_strict ? 0 : (uint32_t)(fields[1] - '0'),
                                    .is_strict = is_strict};
-    codec->read(&reader, container);
+    module_type_of(type)->codec.read(&reader, container);
     const char *result = reader.problem;
     if (result == NULL) {
         keyspace_set_container(keyspace, 0, SLICE_LITERAL("k"), container, KEYSPACE_NEVER);
@@ -62,7 +61,7 @@ static const char *load(enum value_type type, const struct module_codec *codec, 
 
 static const char *load_count_min(const char *fields)
 {
-    return load(VALUE_TYPE_CMS, &count_min_codec, fields, "CMS.QUERY k item");
+    return load(VALUE_TYPE_CMS, fields, "CMS.QUERY k item");
 }
 
 UNIT_TEST(sketch_codecs, count_min_has_as_many_counters_as_it_declares)
@@ -104,21 +103,20 @@ UNIT_TEST(sketch_codecs, restore_pays_for_counters_that_it_widens)
 UNIT_TEST(sketch_codecs, filters_may_have_the_unchecked_parameters_of_early_versions)
 {
     /* An error rate of 2, no capacity, the flag for sizes in bits, and another total. */
-    EXPECT_TEXT(load(VALUE_TYPE_BLOOM, &bloom_codec,
+    EXPECT_TEXT(load(VALUE_TYPE_BLOOM,
                      "v4 i9 i1 i7 i2 i0 d2 i1 d1 i64 i0 s\377\377\377\377\377\377\377\377 i3",
                      "BF.EXISTS k item"),
                 ":1\r\n");
-    EXPECT_TEXT(load(VALUE_TYPE_BLOOM, &bloom_codec, "i0 i1 i64 d2 i1 d1 z8 i0", "BF.CARD k"),
+    EXPECT_TEXT(load(VALUE_TYPE_BLOOM, "i0 i1 i64 d2 i1 d1 z8 i0", "BF.CARD k"),
                 "the Bloom filter has...");
     /* BUCKETSIZE 258 and MAXITERATIONS 0. */
-    EXPECT_TEXT(load(VALUE_TYPE_CUCKOO, &cuckoo_codec, "v4 i1 i4 i0 i0 i258 i0 i1 i4 z8",
-                     "CF.EXISTS k item"),
+    EXPECT_TEXT(load(VALUE_TYPE_CUCKOO, "v4 i1 i4 i0 i0 i258 i0 i1 i4 z8", "CF.EXISTS k item"),
                 ":0\r\n");
 }
 
 static const char *load_top_k(const char *fields)
 {
-    return load(VALUE_TYPE_TOP_K, &top_k_codec, fields, "TOPK.LIST k WITHCOUNT");
+    return load(VALUE_TYPE_TOP_K, fields, "TOPK.LIST k WITHCOUNT");
 }
 
 UNIT_TEST(sketch_codecs, top_k_ignores_pointers_and_checks_its_sizes)
@@ -135,7 +133,7 @@ UNIT_TEST(sketch_codecs, top_k_ignores_pointers_and_checks_its_sizes)
 
 static const char *load_t_digest(const char *fields)
 {
-    return load(VALUE_TYPE_T_DIGEST, &t_digest_codec, fields, "TDIGEST.BYRANK k 0 2");
+    return load(VALUE_TYPE_T_DIGEST, fields, "TDIGEST.BYRANK k 0 2");
 }
 
 UNIT_TEST(sketch_codecs, t_digest_is_consistent)
@@ -154,7 +152,7 @@ UNIT_TEST(sketch_codecs, t_digest_is_consistent)
 
 static const char *ask_t_digest(const char *fields, const char *command)
 {
-    return load(VALUE_TYPE_T_DIGEST, &t_digest_codec, fields, command);
+    return load(VALUE_TYPE_T_DIGEST, fields, command);
 }
 
 #define TWO(first, second) "*2\r\n$...\r\n" first "\r\n$...\r\n" second "\r\n"

@@ -1,0 +1,53 @@
+/* module_types.h -- the descriptor of a type that Redis has only with a module.
+ *
+ * Each descriptor is defined beside the type's commands, and value_rows.c points to it. ACL
+ * categories, MODULE LIST, the manual, RDB files, export and import all follow from it.
+ */
+#ifndef QUORUM_COMMAND_MODULE_TYPES_H
+#define QUORUM_COMMAND_MODULE_TYPES_H
+
+#include "command/rdb/module_codec.h"
+#include "command/value_types.h"
+
+struct module {
+    const char *name; /* as in MODULE LIST */
+    uint32_t version;
+    uint32_t position; /* in MODULE LIST; the modules count from 0 without a gap */
+    bool is_optional;  /* its commands are unknown unless json-and-search is yes */
+};
+
+enum { MODULE_TYPE_FIELDS_MAX = 5 };
+
+struct module_type {
+    const struct module *module;
+    struct module_codec codec;
+
+    /* ---- Its commands ---- */
+
+    const char *category; /* of ACLs; no other type has the same */
+    const char *group;    /* the column .group of the command table */
+    const char *heading;  /* of that group in the manual */
+
+    /* ---- quorumctl export ---- */
+
+    const char *name;   /* for --omit */
+    const char *family; /* a second name for --omit that several types share; or NULL */
+    const char *one;    /* "Bloom filter" */
+    const char *many;   /* "Bloom filters" */
+
+    /* ---- quorumctl import, which sends one command to both sides to compare a key ---- */
+
+    const char *summary_command;
+    /* The fields of its reply that depend neither on randomness nor on the server's version.
+     * Without any, the whole reply is compared. */
+    const char *summary_fields[MODULE_TYPE_FIELDS_MAX];
+    const char *missing_error; /* how its error for a missing key begins; or NULL */
+};
+
+/* NULL for a type before VALUE_TYPE_FIRST_OF_MODULES. */
+static inline const struct module_type *module_type_of(enum value_type type)
+{
+    return value_operations_of(type)->module_type;
+}
+
+#endif
