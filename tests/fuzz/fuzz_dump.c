@@ -1,6 +1,7 @@
 /* fuzz_dump.c -- payloads of RESTORE, the CRC made right for whatever comes: no crash, and what is
  * read can be dumped, and reads back as the same. */
 #include "base/crc64.h"
+#include "base/level.h"
 #include "command/rdb/dump.h"
 #include "fuzz/fuzz.h"
 
@@ -22,7 +23,7 @@ static void check_round_trip(const struct keyspace *keyspace, const struct dump_
     struct buf twice = {0};
     struct dump_value second;
     dump_write(&value, 0, &once);
-    FUZZ_CHECK(dump_is_intact(buf_slice(&once)));
+    FUZZ_CHECK(dump_is_intact(buf_slice(&once), keyspace_level(keyspace)));
     FUZZ_CHECK(dump_read(keyspace, buf_slice(&once), &second) == RESULT_OK);
     value = view(&second);
     dump_write(&value, 0, &twice);
@@ -43,10 +44,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bytes_put_u64(&made, crc64(slice_of(data, size)));
     struct slice payload = fuzz_copy(buf_slice(&made));
     buf_deinit(&made);
-    if (dump_is_intact(payload)) {
+    const uint32_t levels[] = {LEVEL_FIRST, LEVEL_LATEST};
+    for (size_t i = 0; i < 2; i++) {
+        if (!dump_is_intact(payload, levels[i])) {
+            continue;
+        }
         struct keyspace *keyspace = keyspace_create(HASH_SEED);
+        keyspace_set_settings(keyspace, levels[i], 0);
         struct dump_value value;
-        if (dump_read(keyspace, payload, &value) == RESULT_OK) {
+        if (dump_read(keyspace, payload, &value) == RESULT_OK && !value.is_over) {
             check_round_trip(keyspace, &value);
         }
         dump_release(&value);

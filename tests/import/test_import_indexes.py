@@ -74,6 +74,11 @@ def names(client: Client) -> str:
     return b" ".join(sorted(n if isinstance(n, bytes) else n.encode() for n in client.ask("FT._LIST"))).decode()
 
 
+def attributes(client: Client) -> list:
+    info = client.ask("FT.INFO", "idx")
+    return next(value for name, value in zip(info[::2], info[1::2]) if name in ("attributes", b"attributes"))
+
+
 def test_a_definition_survives_export_and_import(cluster, client, load, export):
     client.ask("FT.CREATE", *DEFINITION.split())
     client.ask("FT.ALIASADD", "alias", "idx")
@@ -112,6 +117,31 @@ def test_each_version_is_read(client, load, export):
 
 
 @pytest.mark.one_topology(1, reason="the decoding does not depend on shards")
+@pytest.mark.parametrize("version", [25, 26, 27])
+def test_the_vector_fields_of_later_versions_are_read(client, load, version):
+    rest = "TYPE FLOAT32 DIM 2 DISTANCE_METRIC IP"
+    graph = f"HNSW 14 {rest} M 7 EF_CONSTRUCTION 8 EF_RUNTIME 9 EPSILON 0.5"
+    for saved, words in [((0, 0, 2, 1, 0), f"FLAT 6 {rest}"),
+                         ((2, 1, 0, 0, 2, 1, 0, 7, 8, 9, 0.5, *[1] * (version >= 27)), graph),
+                         ((2, 3, 1024, 0, 2, 1, 0, 4, 14, 8, 1, 9, 0.5), graph)]:
+        client.ask("FT.CREATE", "idx", *f"PREFIX 1 doc: SCHEMA v VECTOR {words}".split())
+        wanted = attributes(client)
+        field = (b"v\0", 0, 16, 0, NONE, 8, *saved)
+        output = load(rdb(indexes(index("idx", field, 0x8053, (*RULE, 0)), version=version)), "--force")
+        assert "1 search indexes" in output and attributes(client) == wanted
+        client.ask("FT.DROPINDEX", "idx")
+
+
+@pytest.mark.one_topology(1, reason="the decoding does not depend on shards")
+def test_the_indexes_of_valkey_are_reported_as_lost(client, load):
+    def saved(*sections: bytes) -> bytes:
+        record = module("Vk-Search", 1, 2, 0x10000, len(sections), *sections)
+        return rdb(string(b"a"), b"\xf7" + record, header=b"VALKEY080")
+    assert "create them with FT.CREATE" in load(saved(b"an index"), status=1) and client.ask("GET", "a") == b"v"
+    load(saved())
+
+
+@pytest.mark.one_topology(1, reason="the decoding does not depend on shards")
 def test_unsupported_indexes_are_named(client, load):
     data = rdb(indexes(
         index("shapes", (b"s\0", 0, 32, 0, NONE, 1)),
@@ -130,7 +160,7 @@ def test_unsupported_indexes_are_named(client, load):
         assert cause in output
     assert names(client) == "chinese old sounds synonyms" and client.ask("GET", "a") == b"v"
     assert client.ask("FT.SYNDUMP", "synonyms") == [b"boy", [b"group"]]
-    assert "1 search indexes of version 25" in load(rdb(indexes(index("later"), version=25)), status=1)
+    assert "1 search indexes of version 28" in load(rdb(indexes(index("later"), version=28)), status=1)
 
 
 def test_replicated_commands_are_translated(cluster, client, load):

@@ -76,6 +76,9 @@ static enum ctl_exit refuse_other(const struct import_file *file)
         {0, "\3757zXZ", "it is compressed with xz; use: xzcat FILE | quorumctl import -"},
         {0, "BZh", "it is compressed with bzip2; use: bzcat FILE | quorumctl import -"},
         {0, "\x04\x22\x4d\x18", "it is compressed with lz4; use: lz4cat FILE | quorumctl import -"},
+        {0, "VCS",
+         "Valkey has compressed it with LZ4 or Zstandard; run CONFIG SET rdbcompression yes and "
+         "BGSAVE on its server, and import the new file"},
         {0, "PK\x03\x04", "it is a zip archive; unpack it, and import the file or directory in it"},
         {257, "ustar", "it is a tar archive; unpack it, and import the file or directory in it"},
         {0, "SQLite format 3", "it is an SQLite file; for a Quorum backup, use quorumctl restore"},

@@ -1,6 +1,7 @@
 /* import_limits.c -- see import_limits.h. */
 #include "cli/import/import_limits.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/level.h"
@@ -19,19 +20,26 @@ enum {
     SEVERAL_MS_MAX = 10000,
 };
 
-/* "no" reads as 0, and "yes" as 1. */
-static uint64_t read_option(redisContext *node, const char *name)
+/* Writes "" for an option that the node does not report. */
+static void read_text(redisContext *node, const char *name, char *out, size_t size)
 {
     const char *words[] = {"CONFIG", "GET", name};
     char error[CTL_ERROR_BYTES];
-    uint64_t value = UINT64_MAX;
     redisReply *reply = ctl_call(node, ANSWER_SECONDS, 3, words, error);
-    if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2) {
-        const struct slice text = slice_of_string(reply->element[1]->str);
-        value = slice_is_word(text, "no") ? 0 : slice_is_word(text, "yes") ? 1 : value;
-        (void)number_parse_uint64(text, &value);
-    }
+    const bool is_there = reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
+                          reply->elements == 2 && reply->element[1]->str != NULL;
+    (void)snprintf(out, size, "%s", is_there ? reply->element[1]->str : "");
     freeReplyObject(reply);
+}
+
+/* "no" reads as 0, and "yes" as 1. */
+static uint64_t read_option(redisContext *node, const char *name)
+{
+    char digits[32];
+    read_text(node, name, digits, sizeof(digits));
+    const struct slice text = slice_of_string(digits);
+    uint64_t value = slice_is_word(text, "no") ? 0 : slice_is_word(text, "yes") ? 1 : UINT64_MAX;
+    (void)number_parse_uint64(text, &value);
     return value;
 }
 
@@ -92,6 +100,9 @@ bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_lim
         out->has_json = json == 1;
         out->lacks_json = json == 0;
         out->has_indexes = !out->lacks_json && has_indexes(node);
+    }
+    if (ctl_info_number(info, "raft_level", 0) >= LEVEL_REDIS_COMPAT) {
+        read_text(node, "redis-compat", out->compat, sizeof(out->compat));
     }
     freeReplyObject(reply);
     out->write_max = (is_alone ? LIMIT_ENTRY_BYTES : several) - FRAME_BYTES;

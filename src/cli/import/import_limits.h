@@ -21,6 +21,7 @@ struct import_limits {
     uint64_t maxdata_used;
     uint64_t level;      /* the cluster's feature level */
     char cluster_id[40]; /* raft_cluster_id; "": unknown */
+    char compat[8];      /* the option redis-compat; "": the cluster does not report it */
     bool has_info;       /* the node answered INFO */
     bool is_maxmemory;   /* maxmemory sets data_max, and not the safe limit */
     bool has_libraries;

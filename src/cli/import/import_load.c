@@ -8,6 +8,7 @@
 #include "cli/import/import_parts.h"
 #include "cli/import/import_search.h"
 #include "cli/import/import_split.h"
+#include "cli/import/import_value.h"
 #include "command/value_types.h"
 #include "kv/types/container_types.h"
 
@@ -161,7 +162,7 @@ static struct import_plan plan_key(const struct import_target *target,
 static struct import_plan plan_index(const struct import_target *target,
                                      const struct import_rdb_item *item)
 {
-    if (target->skips_libraries || !import_target_wants(target, 0)) {
+    if (target->skips_libraries || !(item->is_in_any_database || import_target_wants(target, 0))) {
         return (struct import_plan){.way = IMPORT_WAY_IGNORED};
     }
     const char *why_not = item->why_not != NULL ? item->why_not : import_search_obstacle(target);
@@ -226,6 +227,19 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
     return CTL_OK;
 }
 
+static void note_compat(const struct import_target *target, const char *wanted)
+{
+    const char *current = target->limits.compat;
+    if (wanted != NULL && current[0] != '\0' && strcmp(wanted, current) != 0) {
+        char note[CTL_ERROR_BYTES];
+        (void)snprintf(note, sizeof(note),
+                       "the cluster has redis-compat %s, so some results differ from the source's; "
+                       "to match them, run CONFIG SET redis-compat %s",
+                       current, wanted);
+        import_report_note(target->report, note);
+    }
+}
+
 enum ctl_exit import_load(struct import_target *target, struct slice file,
                           struct import_picks *picks, uint64_t before, uint64_t total)
 {
@@ -236,6 +250,9 @@ enum ctl_exit import_load(struct import_target *target, struct slice file,
         if (item.note != NULL) {
             import_report_note(target->report, item.note);
         }
+        if (item.is_blessed) {
+            import_report_note(target->report, import_note_blessed);
+        }
         answer = import_interrupt_check(target->report);
         answer = answer == CTL_OK ? take_item(target, &item, picks) : answer;
         if (answer == CTL_OK && import_target_is_full(target)) {
@@ -245,6 +262,7 @@ enum ctl_exit import_load(struct import_target *target, struct slice file,
             import_report_progress(target->report, "data", before + import_rdb_offset(&rdb), total);
         }
     }
+    note_compat(target, import_rdb_compat(&rdb));
     import_rdb_end(&rdb);
     return answer == CTL_OK ? import_target_flush(target) : answer;
 }

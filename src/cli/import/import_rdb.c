@@ -15,6 +15,12 @@
 #include "kv/types/container_types.h"
 
 enum mark {
+    /* Only Redis has these four. The first two are hints of Redis Enterprise. */
+    MARK_IDLE_IN_MEMORY = 107,
+    MARK_SLOT = 121,
+    MARK_BLESSED = 241,
+    MARK_TEMPLATE = 242,
+
     MARK_KEY_METADATA = 243, /* in a file of Valkey: a slot that is being imported */
     MARK_SLOT_INFO = 244,
     MARK_LIBRARY = 245,
@@ -34,13 +40,13 @@ enum mark {
 enum {
     HEADER_BYTES = 9,
     VERSION_MAX = 9999,
-    VERSION_VALKEY = 80,
     VERSION_WITH_CHECKSUM = 5,
     CHECKSUM_BYTES = 8,
     METADATA_CLASS_BYTES = 4,
     INDEX_TEXT_BYTES_MAX = 64 << 20, /* to which the compressed texts of an index may expand */
     KEY_BYTES_SHOWN = 24,
     MS_PER_SECOND = 1000,
+    REDIS_VERSION_7_LAST = 0x0708ff, /* the release candidates of Redis 8 are 7.9 */
 };
 
 typedef unsigned long long u64;
@@ -80,8 +86,8 @@ bool import_rdb_begin(struct import_rdb *rdb, struct slice file)
     (void)bytes_get_bytes(&rdb->bytes, HEADER_BYTES);
     rdb->version = read_version(file);
     rdb->is_valkey = is_valkey(file);
-    bool is_known =
-        rdb->version >= (rdb->is_valkey ? VERSION_VALKEY : 1) && rdb->version <= VERSION_MAX;
+    bool is_known = rdb->version >= (rdb->is_valkey ? DUMP_VERSION_OF_VALKEY : 1) &&
+                    rdb->version <= VERSION_MAX;
     if (!is_known) {
         (void)snprintf(rdb->error, sizeof(rdb->error), "its header has no valid RDB version");
     }
@@ -93,8 +99,24 @@ size_t import_rdb_offset(const struct import_rdb *rdb)
     return (size_t)(rdb->bytes.at - rdb->begin);
 }
 
+const char *import_rdb_compat(const struct import_rdb *rdb)
+{
+    /* Quorum writes ctime without used-mem, and its redis-ver only names the format. */
+    if (rdb->has_time && !rdb->has_memory) {
+        return NULL;
+    }
+    if (rdb->is_valkey || rdb->is_from_valkey) {
+        return "7.4";
+    }
+    return rdb->redis_version > REDIS_VERSION_7_LAST ? "8"
+           : rdb->redis_version >= REDIS_VERSION_7_2 ? "7.4"
+           : rdb->redis_version > 0                  ? "7.0"
+                                                     : NULL;
+}
+
 void import_rdb_end(struct import_rdb *rdb)
 {
+    dump_templates_deinit(&rdb->templates);
     buf_deinit(&rdb->text);
     buf_deinit(&rdb->converted);
     saved_index_deinit(&rdb->index);
@@ -127,6 +149,8 @@ static bool read_note(struct import_rdb *rdb, struct import_rdb_item *item)
     bool is_database = slice_is_word(name, "repl-stream-db");
     bool is_version = slice_is_word(name, "redis-ver");
     rdb->is_from_valkey |= slice_is_word(name, "valkey-ver");
+    rdb->has_time |= slice_is_word(name, "ctime");
+    rdb->has_memory |= slice_is_word(name, "used-mem");
     item->key = get_text(rdb);
     if (is_version && !version_parse_redis(item->key, &rdb->redis_version)) {
         rdb->redis_version = 0;
@@ -186,6 +210,17 @@ static bool read_module(struct import_rdb *rdb, struct import_rdb_item *item)
         rdb->indexes_left = rdb->skips_modules ? 0 : count;
         return false;
     }
+    if (strcmp(name, "Vk-Search") == 0) { /* Its count follows a version. */
+        const bool has_indexes = module_get_integer(&fields) > 0 || fields.problem != NULL;
+        if (has_indexes) {
+            item->kind = IMPORT_RDB_INDEX;
+            item->key = SLICE_LITERAL("Vk-Search");
+            item->is_in_any_database = true;
+            item->why_not =
+                "the search indexes of Valkey cannot be read; create them with FT.CREATE";
+        }
+        return has_indexes;
+    }
     if (count == 0 && strcmp(name, "scdtype00") == 0) {
         return false;
     }
@@ -229,10 +264,8 @@ static enum import_rdb_kind fail_for_type(struct import_rdb *rdb,
         ctl_text_quote(&why, item->key, KEY_BYTES_SHOWN);
         buf_append_format(&why, " has ");
     }
-    buf_append_format(&why, "RDB %s %u (%s) of %.9s, " IMPORT_RDB_UNKNOWN,
-                      byte < OPCODES_BEGIN ? "type" : "opcode", byte,
-                      import_value_type_name(import_value_type(byte, rdb->is_valkey)),
-                      (const char *)rdb->begin);
+    buf_append_format(&why, "RDB %s %u (unknown to this version) of %.9s, " IMPORT_RDB_UNKNOWN,
+                      byte < OPCODES_BEGIN ? "type" : "opcode", byte, (const char *)rdb->begin);
     buf_append_byte(&why, '\0');
     rdb->bytes.bad = rdb->bytes.bad && byte < OPCODES_BEGIN; /* an opcode has no key */
     (void)fail(rdb, (const char *)buf_slice(&why).bytes);
@@ -243,25 +276,24 @@ static enum import_rdb_kind fail_for_type(struct import_rdb *rdb,
 static enum import_rdb_kind read_key(struct import_rdb *rdb, struct import_rdb_item *item,
                                      uint8_t byte)
 {
-    uint32_t type = import_value_type(byte, rdb->is_valkey);
+    const uint32_t type = dump_type_of(byte, rdb->is_valkey);
+    struct import_value value;
     item->key = get_text(rdb);
-    const uint8_t *begin = rdb->bytes.at;
-    if (!import_value_skip(&rdb->bytes, type)) {
+    if (!import_value_read(&rdb->bytes, type, &rdb->templates, &rdb->converted, &value)) {
         return fail_for_type(rdb, item, byte);
     }
     if (rdb->bytes.bad) {
         return IMPORT_RDB_BAD;
     }
-    item->value = slice_of(begin, (size_t)(rdb->bytes.at - begin));
+    item->value = value.bytes;
+    if (value.why_not != NULL) {
+        item->why_not = value.why_not;
+        return IMPORT_RDB_SKIPPED;
+    }
     if (type == RDB_MODULE) {
         return read_module_value(rdb, item);
     }
-    if (type == IMPORT_TYPE_KEYDB_CRON) {
-        return skip_item(rdb, item, "%s", "it is a KeyDB cron job");
-    }
-    struct import_value value = import_value_convert(type, item->value, &rdb->converted);
     item->type = value.type;
-    item->value = value.bytes;
     item->note = value.note != NULL ? value.note : item->note;
     return IMPORT_RDB_KEY;
 }
@@ -308,6 +340,12 @@ static int64_t not_never(int64_t expiry_ms)
     return expiry_ms < 1 ? 1 : expiry_ms;
 }
 
+static bool is_mark(const struct import_rdb *rdb, uint8_t byte)
+{
+    return byte >= MARKS_BEGIN || (!rdb->is_valkey && (byte >= MARK_BLESSED || byte == MARK_SLOT ||
+                                                       byte == MARK_IDLE_IN_MEMORY));
+}
+
 /* Reads what follows a mark. True: it is an item. */
 static bool read_mark(struct import_rdb *rdb, struct import_rdb_item *item, uint8_t mark)
 {
@@ -322,6 +360,14 @@ static bool read_mark(struct import_rdb *rdb, struct import_rdb_item *item, uint
     case MARK_EXPIRY_SECONDS:
         item->expiry_ms = not_never((int64_t)(int32_t)bytes_get_u32(bytes) * MS_PER_SECOND);
         return false;
+    case MARK_BLESSED:
+        item->is_blessed = true;
+        return false;
+    case MARK_TEMPLATE:
+        dump_templates_read(&rdb->templates, bytes);
+        return false;
+    case MARK_IDLE_IN_MEMORY:
+    case MARK_SLOT:
     case MARK_IDLE:
         (void)rdb_get_length(bytes);
         return false;
@@ -368,7 +414,7 @@ enum import_rdb_kind import_rdb_next(struct import_rdb *rdb, struct import_rdb_i
             return item->kind; /* of database 0 */
         }
         uint8_t type = bytes_get_u8(&rdb->bytes);
-        if (type >= MARKS_BEGIN) {
+        if (is_mark(rdb, type)) {
             is_item = read_mark(rdb, item, type);
         } else if (!rdb->bytes.bad) {
             item->kind = read_key(rdb, item, type);

@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "cli/ctl.h"
+#include "command/rdb/dump_convert.h"
 #include "command/rdb/search_codec.h"
 
 struct container;
@@ -38,6 +39,8 @@ struct import_rdb_item {
     uint8_t type;                    /* as base/rdb.h has them */
     bool is_member;                  /* key is the name of a member, and not of a key */
     bool is_document;                /* a JSON document, even if it is skipped */
+    bool is_blessed;                 /* BLESS protects the key from eviction */
+    bool is_in_any_database;         /* search indexes of Valkey, whose databases are unknown */
     struct slice value;              /* behind the type */
     const struct container *module;  /* the decoded value if type is RDB_MODULE, else NULL */
     const struct saved_index *index; /* of IMPORT_RDB_INDEX */
@@ -53,12 +56,15 @@ struct import_rdb {
     /* What the file has said of its server so far. */
     bool is_from_valkey;    /* also in the format of Redis */
     uint32_t redis_version; /* base/redis_version.h; 0: unknown */
+    bool has_time;          /* the note ctime */
+    bool has_memory;        /* the note used-mem */
     uint64_t database;
     uint64_t stream_database; /* that the first change behind the file is meant for */
     struct buf text;          /* of a key, where it was packed */
     struct buf converted;     /* a value that had to be written anew */
     struct container *module; /* of the current item */
     bool skips_modules;       /* their values are not decoded, and count as skipped */
+    struct dump_templates templates;
     /* The record of the search indexes, while some are left in it. */
     struct bytes_reader indexes;
     uint32_t indexes_version;
@@ -74,6 +80,10 @@ bool import_rdb_begin(struct import_rdb *rdb, struct slice file);
 
 /* Reads the next item; behind the last one, the checksum is passed over. */
 enum import_rdb_kind import_rdb_next(struct import_rdb *rdb, struct import_rdb_item *item);
+
+/* The value of the option redis-compat that matches the file's server, once an item has been read.
+ * NULL: it is unknown. */
+const char *import_rdb_compat(const struct import_rdb *rdb);
 
 /* How much has been read. */
 size_t import_rdb_offset(const struct import_rdb *rdb);

@@ -11,7 +11,6 @@
 enum {
     CRC_BYTES = 8,
     FOOTER_BYTES = 10, /* of a payload: its version and its CRC */
-    VERSION_OF_VALKEY_MIN = 80,
 };
 
 static void add(struct import_rewrite *rewrite, struct slice word)
@@ -142,7 +141,8 @@ static bool rewrite_fields(struct import_rewrite *rewrite, const struct resp_com
 
 /* ---- Payloads ---- */
 
-/* Finds what lies before the footer. False: the payload is damaged. */
+/* Finds what lies before the footer. False: the payload is damaged. Redis propagates HIMPORT SET
+ * as a RESTORE without a checksum, for which it writes 0. */
 static bool open_payload(struct slice payload, struct slice *body, uint16_t *version)
 {
     if (payload.size < FOOTER_BYTES) {
@@ -152,7 +152,8 @@ static bool open_payload(struct slice payload, struct slice *body, uint16_t *ver
         bytes_reader_of(slice_of(payload.bytes + payload.size - FOOTER_BYTES, FOOTER_BYTES));
     *body = slice_of(payload.bytes, payload.size - FOOTER_BYTES);
     *version = bytes_get_u16(&footer);
-    return bytes_get_u64(&footer) == crc64(slice_of(payload.bytes, payload.size - CRC_BYTES));
+    const uint64_t crc = bytes_get_u64(&footer);
+    return crc == 0 || crc == crc64(slice_of(payload.bytes, payload.size - CRC_BYTES));
 }
 
 /* The payload has the source's RDB version and types. It is converted as a value of a file is. */
@@ -164,13 +165,14 @@ static struct slice convert_value(struct import_rewrite *rewrite, struct slice p
         return payload;
     }
     struct bytes_reader reader = bytes_reader_of(body);
-    uint32_t type = import_value_type(bytes_get_u8(&reader), version >= VERSION_OF_VALKEY_MIN);
-    if (!import_value_skip(&reader, type) || reader.bad || bytes_left(&reader) > 0) {
+    const uint32_t type = dump_type_of(bytes_get_u8(&reader), version >= DUMP_VERSION_OF_VALKEY);
+    struct buf scratch = {0};
+    struct import_value value;
+    if (!import_value_read(&reader, type, NULL, &scratch, &value) || reader.bad ||
+        bytes_left(&reader) > 0 || value.why_not != NULL) {
+        buf_deinit(&scratch);
         return payload;
     }
-    struct buf scratch = {0};
-    struct import_value value =
-        import_value_convert(type, slice_of(body.bytes + 1, body.size - 1), &scratch);
     bytes_put_u8(&rewrite->payload, value.type);
     buf_append_slice(&rewrite->payload, value.bytes);
     import_put_footer(&rewrite->payload, 0);
@@ -298,6 +300,10 @@ static bool rewrite_command(struct import_rewrite *rewrite, const struct resp_co
     }
     if (slice_is_word(verb, "xcfgset") || slice_is_word(verb, "xidmprecord")) {
         rewrite->note = import_note_producers; /* both concern nothing else */
+        return true;
+    }
+    if (slice_is_word(verb, "bless")) {
+        rewrite->note = import_note_blessed;
         return true;
     }
     if (slice_is_word(verb, "hsetex") || slice_is_word(verb, "hpexpireat")) {

@@ -78,7 +78,67 @@ void import_value_skip_module(struct bytes_reader *reader)
     }
 }
 
-bool import_value_skip(struct bytes_reader *reader, uint32_t type)
+/* Each element has an index, a tag, and then a string or the eight bytes of a number. */
+static void skip_array(struct bytes_reader *reader)
+{
+    enum { TAG_STRING, TAG_INTEGER, TAG_DOUBLE, TAG_SHORT_STRING };
+    const uint64_t count = rdb_get_length(reader);
+    if (rdb_get_length(reader) != 0) {
+        (void)rdb_get_length(reader); /* the index of the next insertion */
+    }
+    for (uint64_t i = 0; i < count && !reader->bad; i++) {
+        (void)rdb_get_length(reader);
+        const uint64_t tag = rdb_get_length(reader);
+        if (tag == TAG_INTEGER || tag == TAG_DOUBLE) {
+            skip_bytes(reader, sizeof(uint64_t));
+        } else {
+            reader->bad |= tag != TAG_STRING && tag != TAG_SHORT_STRING;
+            rdb_skip_text(reader);
+        }
+    }
+}
+
+/* Skips a value that Quorum cannot store. False: the type is none of those. */
+static bool skip_unsupported(struct bytes_reader *reader, uint32_t type)
+{
+    switch (type) {
+    case DUMP_TYPE_ARRAY:
+        skip_array(reader);
+        return true;
+    case DUMP_TYPE_ROARING_BITMAP:
+        (void)rdb_get_length(reader);
+        rdb_skip_text(reader);
+        return true;
+    case DUMP_TYPE_TIMED_SET_LISTPACK:
+        skip_bytes(reader, TIME_BYTES);
+        rdb_skip_text(reader);
+        return true;
+    case DUMP_TYPE_TIMED_SET:
+        skip_bytes(reader, TIME_BYTES);
+        skip_numbered(reader, 1);
+        return true;
+    case DUMP_TYPE_RATE_LIMITER:
+        (void)rdb_get_length(reader);
+        return true;
+    case DUMP_TYPE_PATH_HASH:
+        for (uint64_t paths = rdb_get_length(reader); paths > 0 && !reader->bad; paths--) {
+            rdb_skip_text(reader);
+            skip_elements(reader, 2, 0);
+        }
+        return true;
+    case DUMP_TYPE_KEYDB_CRON: /* the script, its times, keys and arguments */
+        rdb_skip_text(reader);
+        skip_bytes(reader, TIME_BYTES * 2);
+        skip_elements(reader, 1, 0);
+        skip_elements(reader, 1, 0);
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* False: the type is unknown. */
+static bool skip_value(struct bytes_reader *reader, uint32_t type)
 {
     switch (type) {
     case RDB_LIST:
@@ -105,9 +165,6 @@ bool import_value_skip(struct bytes_reader *reader, uint32_t type)
     case IMPORT_TYPE_STREAM_5:
         (void)import_entries_read(reader, type);
         return true;
-    case IMPORT_TYPE_EARLY_HASH:
-        skip_numbered(reader, 2);
-        return true;
     case RDB_HASH_TIMED:
         skip_bytes(reader, TIME_BYTES);
         skip_numbered(reader, 2);
@@ -125,24 +182,14 @@ bool import_value_skip(struct bytes_reader *reader, uint32_t type)
     case RDB_HASH_LISTPACK:
     case RDB_ZSET_LISTPACK:
     case RDB_SET_LISTPACK:
-    case IMPORT_TYPE_EARLY_HASH_LISTPACK:
         rdb_skip_text(reader);
-        return true;
-    case IMPORT_TYPE_VALKEY_HASH:
-        skip_elements(reader, 2, TIME_BYTES);
-        return true;
-    case IMPORT_TYPE_KEYDB_CRON: /* the script, its times, keys and arguments */
-        rdb_skip_text(reader);
-        skip_bytes(reader, TIME_BYTES * 2);
-        skip_elements(reader, 1, 0);
-        skip_elements(reader, 1, 0);
         return true;
     case RDB_MODULE:
         (void)rdb_get_length(reader);
         import_value_skip_module(reader);
         return true;
     default:
-        return false;
+        return skip_unsupported(reader, type);
     }
 }
 
@@ -158,81 +205,9 @@ void import_value_module_name(uint64_t id, char out[10])
     out[LETTERS] = '\0';
 }
 
-uint32_t import_value_type(uint8_t byte, bool is_valkey)
-{
-    return is_valkey && byte > RDB_STREAM_3 ? IMPORT_TYPES_OF_VALKEY + byte : byte;
-}
-
-const char *import_value_type_name(uint32_t type)
-{
-    static const struct {
-        uint32_t first;
-        uint32_t last;
-        const char *name;
-    } names[] = {
-        {6, 6, "a module's value in the format of Redis 4.0's release candidates"},
-        {28, 28, "an array"},
-        {29, 32, "a hash with a template"},
-        {242, 242, "a hash template"},
-        {IMPORT_TYPES_OF_VALKEY + 23, IMPORT_TYPES_OF_VALKEY + 23, "a path hash"},
-    };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (type >= names[i].first && type <= names[i].last) {
-            return names[i].name;
-        }
-    }
-    return "unknown to this version";
-}
-
-/* ---- Hashes whose fields expire ---- */
-
-/* Returns the encoded field and value. *expiry_ms is INT64_MAX for a field that does not expire. */
-static struct slice get_field(struct bytes_reader *reader, uint32_t type, int64_t *expiry_ms)
-{
-    int64_t time_ms = -1;
-    if (type == IMPORT_TYPE_EARLY_HASH) {
-        time_ms = (int64_t)rdb_get_length(reader);
-        time_ms = time_ms == 0 ? -1 : time_ms;
-    }
-    const uint8_t *begin = reader->at;
-    rdb_skip_text(reader);
-    rdb_skip_text(reader);
-    size_t size = (size_t)(reader->at - begin);
-    if (type == IMPORT_TYPE_VALKEY_HASH) {
-        time_ms = (int64_t)bytes_get_u64(reader);
-    }
-    *expiry_ms = time_ms < 0 ? INT64_MAX : time_ms;
-    return slice_of(begin, size);
-}
-
-static uint8_t convert_hash(uint32_t type, struct slice value, struct buf *out)
-{
-    struct bytes_reader reader = bytes_reader_of(value);
-    uint64_t count = rdb_get_length(&reader);
-    int64_t first_ms = INT64_MAX;
-    int64_t expiry_ms = 0;
-    for (uint64_t i = 0; i < count && !reader.bad; i++) {
-        (void)get_field(&reader, type, &expiry_ms);
-        first_ms = expiry_ms < first_ms ? expiry_ms : first_ms;
-    }
-    bool is_timed = first_ms < INT64_MAX;
-    reader = bytes_reader_of(value);
-    (void)rdb_get_length(&reader);
-    if (is_timed) {
-        bytes_put_u64(out, (uint64_t)first_ms);
-    }
-    rdb_put_length(out, count);
-    for (uint64_t i = 0; i < count && !reader.bad; i++) {
-        struct slice field = get_field(&reader, type, &expiry_ms);
-        if (is_timed) {
-            rdb_put_length(out, expiry_ms == INT64_MAX ? 0 : (uint64_t)(expiry_ms - first_ms) + 1);
-        }
-        buf_append_slice(out, field);
-    }
-    return is_timed ? RDB_HASH_TIMED : RDB_HASH;
-}
-
 /* ---- Conversion ---- */
+
+const char import_note_blessed[] = "keys that BLESS protects from eviction lose that protection";
 
 const char import_note_producers[] =
     "the IDs of idempotent stream producers (XADD IDMP) are not imported";
@@ -255,31 +230,42 @@ static void convert_stream(uint32_t type, struct slice value, struct buf *scratc
     }
 }
 
-struct import_value import_value_convert(uint32_t type, struct slice value, struct buf *scratch)
+bool import_value_read(struct bytes_reader *reader, uint32_t type,
+                       const struct dump_templates *templates, struct buf *scratch,
+                       struct import_value *out)
 {
-    struct import_value out = {.type = (uint8_t)type, .bytes = value};
     buf_clear(scratch);
+    if (dump_is_convertible(type)) {
+        struct dump_reader value = {.bytes = *reader,
+                                    .room = LIMIT_BULK_BYTES,
+                                    .is_room_each = true,
+                                    .takes_padding = true};
+        const enum rdb_type converted = dump_convert(&value, type, templates, scratch);
+        *out = (struct import_value){.type = (uint8_t)converted,
+                                     .bytes = buf_slice(scratch),
+                                     .why_not = value.bad ? "its value is damaged" : NULL};
+        *reader = value.bytes;
+        return true;
+    }
+    const uint8_t *begin = reader->at;
+    if (!skip_value(reader, type)) {
+        return false;
+    }
+    const struct slice value = slice_of(begin, (size_t)(reader->at - begin));
+    *out = (struct import_value){
+        .type = (uint8_t)type, .bytes = value, .why_not = dump_why_unsupported(type, value)};
     switch (type) {
-    case IMPORT_TYPE_EARLY_HASH:
-    case IMPORT_TYPE_VALKEY_HASH:
-        out.type = convert_hash(type, value, scratch);
-        out.bytes = buf_slice(scratch);
-        break;
-    case IMPORT_TYPE_EARLY_HASH_LISTPACK:
-        bytes_put_u64(scratch, 0); /* the earliest time, which RESTORE does not use */
-        buf_append_slice(scratch, value);
-        out.type = RDB_HASH_TIMED_LISTPACK;
-        out.bytes = buf_slice(scratch);
-        break;
     case RDB_STREAM:
     case RDB_STREAM_2:
     case RDB_STREAM_3:
     case IMPORT_TYPE_STREAM_4:
     case IMPORT_TYPE_STREAM_5:
-        convert_stream(type, value, scratch, &out);
+        if (!reader->bad) {
+            convert_stream(type, value, scratch, out);
+        }
         break;
     default:
         break;
     }
-    return out;
+    return true;
 }

@@ -6,29 +6,13 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "command/rdb/dump_convert.h"
 
-/* Types that RESTORE does not read: see base/rdb.h for the others. */
+/* command/rdb/dump_convert.h and base/rdb.h have the other types. */
 enum {
-    /* Hashes whose fields expire, from the release candidates of Redis 7.4. */
-    IMPORT_TYPE_EARLY_HASH = 22,
-    IMPORT_TYPE_EARLY_HASH_LISTPACK = 23,
     IMPORT_TYPE_STREAM_4 = 26, /* with idempotent producers */
     IMPORT_TYPE_STREAM_5 = 27, /* with pending entries that no consumer owns */
-    IMPORT_TYPE_KEYDB_CRON = 64,
-    /* From 22 on, Valkey and Redis give the same numbers to different types. */
-    IMPORT_TYPES_OF_VALKEY = 256,
-    IMPORT_TYPE_VALKEY_HASH = IMPORT_TYPES_OF_VALKEY + 22, /* whose fields expire */
 };
-
-/* The type that a byte stands for in a file of Redis or of Valkey. */
-uint32_t import_value_type(uint8_t byte, bool is_valkey);
-
-/* Describes a type or opcode that import_value_skip does not know: "an array". */
-const char *import_value_type_name(uint32_t type);
-
-/* Skips a value, and sets reader->bad if it is malformed. False: the type is unknown. */
-bool import_value_skip(struct bytes_reader *reader, uint32_t type);
 
 /* Skips what a module has written, up to its end mark. */
 void import_value_skip_module(struct bytes_reader *reader);
@@ -39,14 +23,21 @@ void import_value_module_name(uint64_t id, char out[10]);
 /* The note for a stream that loses its idempotent producers. */
 extern const char import_note_producers[];
 
+/* The note for a key that loses its protection from eviction. */
+extern const char import_note_blessed[];
+
 /* A value as RESTORE reads it. */
 struct import_value {
-    uint8_t type;       /* enum rdb_type */
-    struct slice bytes; /* borrowed from the original or from the scratch buffer */
-    const char *note;   /* a static text on what the conversion changed; or NULL */
+    uint8_t type;        /* enum rdb_type */
+    struct slice bytes;  /* borrowed from the original or from the scratch buffer */
+    const char *note;    /* a static text on what the conversion changed; or NULL */
+    const char *why_not; /* a static text on why the value cannot be imported; or NULL */
 };
 
-/* Converts a value that import_value_skip has accepted, if it needs that. */
-struct import_value import_value_convert(uint32_t type, struct slice value, struct buf *scratch);
+/* Reads a value, and converts it if it needs that. Sets reader->bad if its end cannot be found.
+ * templates may be NULL. False: the type is unknown. */
+bool import_value_read(struct bytes_reader *reader, uint32_t type,
+                       const struct dump_templates *templates, struct buf *scratch,
+                       struct import_value *out);
 
 #endif

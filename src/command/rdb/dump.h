@@ -3,7 +3,8 @@
  *
  * Written as version 10 (Redis 7.0) in the plain form of each type, which a Redis of any version
  * packs again as it likes; but a hash whose fields expire as version 12 (Redis 7.4). Read up to
- * version 12, which came with the cluster's level (later_commands.h): 11 before.
+ * version 11 at first, up to 12 from LEVEL_LATER_COMMANDS on, and up to 17 from LEVEL_NEWER_DUMPS
+ * on, which also brings Valkey's versions 80 and 81 (dump_convert.h).
  * Source: the formats as found in dumps of redis-server 7.0.15 and 8.0.2.
  */
 #ifndef QUORUM_COMMAND_RDB_DUMP_H
@@ -31,8 +32,8 @@ void dump_put_plain(const struct value *value, struct buf *out);
  * Its listpack lengths are never padded (base/dump_block.h). */
 void dump_write_former_stream(const struct value *value, struct buf *out);
 
-/* Whether a payload has a version that is known and the CRC that belongs to it. */
-bool dump_is_intact(struct slice payload);
+/* Whether a payload has a version that is known at a feature level, and a correct CRC. */
+bool dump_is_intact(struct slice payload, uint32_t level);
 
 /* Whether the version of an intact payload is one that came with the level. */
 bool dump_is_later(struct slice payload);
@@ -48,7 +49,7 @@ struct dump_value {
     struct buf text;             /* of a string */
     struct container *container; /* of the other types; NULL it when it was taken over */
     bool is_over;                /* a hash of whose fields none is there any more */
-    const char *problem;         /* why a module's value was refused; static, and may be NULL */
+    const char *problem;         /* why the value was refused; static, and may be NULL */
 };
 
 /* Reads an intact payload. Untrusted: RESULT_CORRUPT for anything malformed, for members twice and

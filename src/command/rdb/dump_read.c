@@ -1,6 +1,7 @@
 /* dump_read.c -- the payload of RESTORE: see dump.h. */
 #include "base/level.h"
 #include "base/pause.h"
+#include "command/rdb/dump_convert.h"
 #include "command/rdb/dump_internal.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace_limits.h"
@@ -12,6 +13,8 @@
 enum {
     VERSION_MAX = 12,
     VERSION_MAX_BEFORE = 11,
+    VERSION_MAX_OF_REDIS = 17,
+    VERSION_MAX_OF_VALKEY = 81,
     VERSION_BYTES = 2,
 };
 
@@ -27,14 +30,23 @@ bool dump_is_later(struct slice payload)
     return version_of(payload) > VERSION_MAX_BEFORE;
 }
 
-bool dump_is_intact(struct slice payload)
+static bool is_known_version(uint16_t version, uint32_t level)
+{
+    if (level < LEVEL_NEWER_DUMPS) {
+        return version <= VERSION_MAX;
+    }
+    return version <= VERSION_MAX_OF_REDIS ||
+           (version >= DUMP_VERSION_OF_VALKEY && version <= VERSION_MAX_OF_VALKEY);
+}
+
+bool dump_is_intact(struct slice payload, uint32_t level)
 {
     if (payload.size < DUMP_FOOTER_BYTES) {
         return false;
     }
     size_t covered = payload.size - DUMP_FOOTER_BYTES + VERSION_BYTES;
     uint64_t crc = bytes_read_u64(payload.bytes + covered);
-    return version_of(payload) <= VERSION_MAX &&
+    return is_known_version(version_of(payload), level) &&
            dump_checksum(slice_of(payload.bytes, covered)) == crc;
 }
 
@@ -126,24 +138,50 @@ static void read_value(struct dump_reader *reader, const struct keyspace *keyspa
     }
 }
 
+static bool is_whole(const struct dump_reader *reader)
+{
+    return !reader->bad && !reader->bytes.bad && bytes_left(&reader->bytes) == 0;
+}
+
+static void read_any(struct dump_reader *reader, const struct keyspace *keyspace, uint32_t type,
+                     struct dump_value *out)
+{
+    out->type = type < DUMP_TYPES_OF_VALKEY ? find_type((uint8_t)type) : VALUE_TYPE_COUNT;
+    if (type == RDB_MODULE && keyspace_level(keyspace) >= LEVEL_MODULE_TYPES) {
+        dump_get_module(reader, keyspace, out);
+    } else if (reader->bytes.bad || out->type == VALUE_TYPE_COUNT) {
+        reader->bad = true;
+    } else {
+        read_value(reader, keyspace, (uint8_t)type, out);
+    }
+}
+
 enum result dump_read(const struct keyspace *keyspace, struct slice payload, struct dump_value *out)
 {
     struct dump_reader reader = {
         .bytes = bytes_reader_of(slice_of(payload.bytes, payload.size - DUMP_FOOTER_BYTES)),
         .takes_padding = keyspace_level(keyspace) >= LEVEL_PADDED_LISTPACKS,
         .room = LIMIT_BULK_BYTES};
-    *out = (struct dump_value){0};
-    uint8_t type = bytes_get_u8(&reader.bytes);
-    out->type = find_type(type);
-    if (type == RDB_MODULE && keyspace_level(keyspace) >= LEVEL_MODULE_TYPES) {
-        dump_get_module(&reader, keyspace, out);
-    } else if (reader.bytes.bad || out->type == VALUE_TYPE_COUNT) {
+    const bool takes_newer = keyspace_level(keyspace) >= LEVEL_NEWER_DUMPS;
+    const bool is_valkey = version_of(payload) >= DUMP_VERSION_OF_VALKEY;
+    uint32_t type = dump_type_of(bytes_get_u8(&reader.bytes), is_valkey);
+    const struct slice value = slice_of(reader.bytes.at, bytes_left(&reader.bytes));
+    *out = (struct dump_value){.problem = takes_newer ? dump_why_unsupported(type, value) : NULL};
+    if (out->problem != NULL) {
         return RESULT_CORRUPT;
-    } else {
-        read_value(&reader, keyspace, type, out);
     }
-    bool is_whole = !reader.bad && !reader.bytes.bad && bytes_left(&reader.bytes) == 0;
-    return is_whole ? RESULT_OK : RESULT_CORRUPT;
+    struct buf converted = {0};
+    if (takes_newer && dump_is_convertible(type)) {
+        type = dump_convert(&reader, type, NULL, &converted);
+        reader.bad = !is_whole(&reader);
+        reader.bytes = bytes_reader_of(buf_slice(&converted));
+    }
+    if (!reader.bad) {
+        read_any(&reader, keyspace, type, out);
+    }
+    const enum result result = is_whole(&reader) ? RESULT_OK : RESULT_CORRUPT;
+    buf_deinit(&converted);
+    return result;
 }
 
 void dump_release(struct dump_value *value)

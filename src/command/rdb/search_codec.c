@@ -40,13 +40,16 @@ enum field_option {
 enum {
     VERSION_TIERED = 22,
     VERSION_INDEX_ALL = 24,
+    VERSION_VAMANA = 25,
+    VERSION_RERANK = 27,
     PHASE_BEFORE_KEYS = 1,
     /* The other types are the bits of enum field_type. */
     TYPE_GEOSHAPE = 32,
     TAG_CASE_SENSITIVE = 0x1,
     TAG_TRIMMED = 0x2,
-    /* An HNSW index with a buffer in front of it. */
+    /* A graph with a buffer in front of it. */
     ALGORITHM_TIERED = 2,
+    ALGORITHM_VAMANA = 3,
     ELEMENT_INT8 = 4,
     ELEMENT_UINT8 = 5,
     NARROW_TEXT_FIELDS_MAX = 32,
@@ -135,6 +138,29 @@ static uint32_t get_small(struct module_reader *reader)
     return (uint32_t)min_u64(module_get_integer(reader), UINT32_MAX);
 }
 
+static void get_hnsw(struct module_reader *reader, struct vector_options *out)
+{
+    out->m = get_small(reader);
+    out->ef_construction = get_small(reader);
+    out->ef_runtime = get_small(reader);
+    out->epsilon =
+        reader->version >= VERSION_VAMANA ? module_get_double(reader) : SCHEMA_DEFAULT_EPSILON;
+    if (reader->version >= VERSION_RERANK) {
+        (void)module_get_integer(reader); /* RERANK, which concerns only indexes on disk */
+    }
+}
+
+/* SVS-VAMANA becomes HNSW, whose lowest layer has twice M links for each vector. */
+static void get_vamana(struct module_reader *reader, struct vector_options *out)
+{
+    (void)module_get_integer(reader); /* COMPRESSION */
+    out->m = (uint32_t)min_u64(max_u32(get_small(reader) / 2, 2), SCHEMA_M_MAX);
+    out->ef_construction = get_small(reader);
+    (void)module_get_integer(reader); /* REDUCE */
+    out->ef_runtime = get_small(reader);
+    out->epsilon = module_get_double(reader);
+}
+
 static void get_vector(struct reading *reading, struct vector_options *out)
 {
     struct module_reader *reader = reading->reader;
@@ -148,14 +174,17 @@ static void get_vector(struct reading *reading, struct vector_options *out)
     out->dimension = get_small(reader);
     const uint64_t metric = module_get_integer(reader);
     (void)module_get_integer(reader); /* whether the path gives several vectors */
-    (void)module_get_integer(reader); /* INITIAL_CAP */
+    const bool has_sizes = reader->version < VERSION_VAMANA;
+    if (has_sizes) {
+        (void)module_get_integer(reader); /* INITIAL_CAP */
+    }
     if (algorithm == VECTOR_HNSW) {
-        out->m = get_small(reader);
-        out->ef_construction = get_small(reader);
-        out->ef_runtime = get_small(reader);
-        out->epsilon = SCHEMA_DEFAULT_EPSILON;
-    } else {
+        get_hnsw(reader, out);
+    } else if (has_sizes) {
         (void)module_get_integer(reader); /* BLOCK_SIZE */
+    } else if (algorithm == ALGORITHM_VAMANA) {
+        get_vamana(reader, out);
+        algorithm = VECTOR_HNSW;
     }
     refuse_if(reading, element == ELEMENT_INT8, "INT8");
     refuse_if(reading, element == ELEMENT_UINT8, "UINT8");

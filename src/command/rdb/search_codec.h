@@ -1,7 +1,7 @@
 /* search_codec.h -- the definitions of search indexes, as RediSearch stores them in an RDB file.
  *
  * They are one auxiliary record before the keys: an ID, a phase, a count, and that many indexes.
- * The record has no contents of indexes, and no EPSILON.
+ * The record has no contents of indexes, and EPSILON only from version 25 on.
  */
 #ifndef QUORUM_COMMAND_RDB_SEARCH_CODEC_H
 #define QUORUM_COMMAND_RDB_SEARCH_CODEC_H
@@ -12,11 +12,11 @@
 
 #define SEARCH_CODEC_NAME "ft_index0"
 
-/* Of RediSearch 2.6, 2.10 and 8.0. */
+/* Of RediSearch 2.6, 2.10 and 8.10. */
 enum {
     SEARCH_CODEC_VERSION_MIN = 21,
     SEARCH_CODEC_VERSION = 23,
-    SEARCH_CODEC_VERSION_MAX = 24,
+    SEARCH_CODEC_VERSION_MAX = 27,
 };
 
 /* Zeroed memory is ready, and can be used for several indexes. */

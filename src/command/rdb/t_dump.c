@@ -200,7 +200,7 @@ void handle_restore(struct command_context *context)
         return;
     }
     command_charge(context, context->arguments[3].size / PAYLOAD_BYTES_A_STEP);
-    if (!dump_is_intact(context->arguments[3]) ||
+    if (!dump_is_intact(context->arguments[3], keyspace_level(context->keyspace)) ||
         (dump_is_later(context->arguments[3]) && !command_knows_later(context))) {
         reply_error(context->reply, "ERR DUMP payload version or checksum are wrong");
         return;

@@ -277,7 +277,7 @@ void handle_function_restore(struct command_context *context)
     if (!read_policy(context, &policy)) {
         return;
     }
-    if (!dump_is_intact(payload)) {
+    if (!dump_is_intact(payload, keyspace_level(context->keyspace))) {
         reply_error(context->reply, "ERR DUMP payload version or checksum are wrong");
         return;
     }

@@ -108,7 +108,7 @@ static const struct row single[] = {
     {"f",
      {"f=REDIS0004~\1k"},
      BAD("...truncated or damaged...\nNothing was imported. If the file is a copy...")},
-    {"f", {"f=" DUMP("\x1c\1k")}, BAD("...(an array)...\nNothing was imported. Delete or...")},
+    {"f", {"f=" DUMP("\x63\1k")}, BAD("...RDB type 99 ...\nNothing was imported. Delete or...")},
     {"f", {"f="}, BAD("quorumctl: f: it is empty\n")},
     {"-", {"-="}, BAD("quorumctl: standard input: it is empty; did the program that writes...")},
     {"f", {"f=" CUT}, BAD("quorumctl: f: it has no complete command, and is not an RDB file\n")},

@@ -42,7 +42,7 @@ static const struct row {
      "...XNACK..."},
     {DUMP("\x16\1k\2~\1x\1v\5\1y\1w"), RDB_HASH_TIMED, TIME("\5") "\2~\1x\1v\1\1y\1w", ""},
     {"VALKEY080\x16\1k\1\1x\1v" NEVER "\xff" TIME("~"), RDB_HASH, "\1\1x\1v", ""},
-    {"VALKEY080\x16\1k\1\1x\1v" TIME("~") "\xff" TIME("~"), RDB_HASH_TIMED, TIME("~") "\1\1\1x\1v",
+    {"VALKEY080\x16\1k\1\1x\1v" TIME("~") "\xff" TIME("~"), RDB_HASH_TIMED, TIME("\1") "\1\1\1x\1v",
      ""},
     {"VALKEY080\x15\1k" STREAM "~\xff" TIME("~"), RDB_STREAM_3, STREAM "~", ""},
     {"REDIS0005\3\1k\1\1x\xfd\xff" TIME("~"), RDB_ZSET, "\1\1x\xfd", ""},
@@ -100,6 +100,15 @@ UNIT_TEST(import_formats, damage_is_reported_at_once_whatever_a_count_claims)
         {"REDIS0004\x15\1k" STREAM "\1\1g~~~~" ENDLESS, CUT},
         {"REDIS0004\x1a\1k" STREAM "~~~" ENDLESS, CUT},
         {"REDIS0004\x1a\1k" STREAM "~~~\1\1p" ENDLESS, CUT},
+        {"REDIS0004\xf2\1" ENDLESS, CUT},
+        {"REDIS0004\x16\1k" ENDLESS, CUT},
+        {"REDIS0004\x1f\1k\1" ENDLESS, CUT},
+        {"REDIS0004\x23\1k" TIME("~") ENDLESS, CUT},
+        {"VALKEY081\x17\1k" ENDLESS, CUT},
+        {"REDIS0004\x1c\1k" ENDLESS "~", CUT},
+        {DUMP("\x1c\1k\1~~\4\1v"), CUT},       /* an array's element has an unknown tag */
+        {DUMP("\x20\1k\1"), CUT},              /* the template is missing */
+        {DUMP("\xf2\1\1\1x\xf2\1\1\1y"), CUT}, /* two templates have one ID */
         {"REDIS0004\xc7\5k", CUT},
         {"REDIS0004\xc8\5k", "at byte 11: RDB opcode 200 ..."},
         {"REDIS0004\xc8\1k", "at byte 12: RDB opcode 200 ..."},

@@ -51,7 +51,28 @@ static void check(const void *context)
     import_lab_end();
 }
 
+#define COMPAT(value)                                                                              \
+    {                                                                                              \
+        INFO("raft_level:7|"), ON(CLUSTER, "CONFIG GET redis-compat", value)                       \
+    }
+#define FROM(notes) DUMP(notes LIBRARY)
+#define REDIS(version) "\xfa\x09redis-ver\5" version
+#define TIME_NOTE                                                                                  \
+    "\xfa\5"                                                                                       \
+    "ctime\1"                                                                                      \
+    "1"
+#define SUGGESTS(value) ENDS(CTL_OK, "note: ...run CONFIG SET redis-compat " value "\n...", "...")
+
 static const struct row loads[] = {
+    {"f", FROM(REDIS("7.2.0")), COMPAT("[name 7.0]"), SUGGESTS("7.4")},
+    {"f", FROM(REDIS("8.0.0") TIME_NOTE "\xfa\x08used-mem\1x"), COMPAT("[name 7.4]"),
+     SUGGESTS("8")},
+    {"f", FROM(REDIS("7.0.9")), COMPAT("[name 8]"), SUGGESTS("7.0")},
+    {"f", FROM("\xfa\x0avalkey-ver\1x"), COMPAT("[name 7.0]"), SUGGESTS("7.4")},
+    {"f", FROM(REDIS("7.4.1")), COMPAT("[name 7.4]"), ENDS(CTL_OK, LOOKED("0", "0"), "...")},
+    {"f", FROM(REDIS("7.4.1")), COMPAT("[]"), ENDS(CTL_OK, LOOKED("0", "0"), "...")},
+    {"f", FROM(REDIS("7.4.0") TIME_NOTE), COMPAT("[name 7.0]"),
+     ENDS(CTL_OK, LOOKED("0", "0"), "...")},
     {"f", DUMP(LIBRARY),
      ENDS(CTL_OK, "...", "...", "taken: 0 keys, 1 libraries of functions\n...")},
     {"f", "<PING><REPLCONF a>", ENDS(CTL_OK, "quorumctl: warning: f: it has no keys...", "...")},

@@ -166,10 +166,9 @@ UNIT_TEST(import_rdb, unknown_types_and_opcodes_are_refused_by_name)
         uint8_t type;
         const char *error;
     } cases[] = {
-        {"REDIS0014", 28, "the key \"key\" has RDB type 28 (an array) of REDIS0014"},
-        {"REDIS0020", 99, "RDB type 99 (unknown to this version)"},
-        {"REDIS0015", 242, "RDB opcode 242 (a hash template)"},
-        {"VALKEY081", 23, "RDB type 23 (a path hash)"},
+        {"REDIS0020", 99, "the key \"key\" has RDB type 99 (unknown to this version) of REDIS0020"},
+        {"VALKEY081", 242, "RDB opcode 242 (unknown"},         /* no template */
+        {"VALKEY081", 107, "RDB type 107 (unknown"},           /* no hint of Redis Enterprise */
         {"VALKEY081", RDB_HASH_TIMED, "RDB type 24 (unknown"}, /* not that of Redis */
         {"VALKEY080", 243, "slot migration"},
     };
@@ -253,7 +252,7 @@ UNIT_TEST(import_rdb, a_hash_of_valkey_becomes_one_of_redis)
     struct import_rdb rdb;
     struct import_rdb_item item;
     put_header(&file, "VALKEY080");
-    put_key(&file, IMPORT_TYPE_VALKEY_HASH - IMPORT_TYPES_OF_VALKEY,
+    put_key(&file, DUMP_TYPE_VALKEY_HASH - DUMP_TYPES_OF_VALKEY,
             slice_of(timed, sizeof(timed) - 1));
     put_end(&file);
     CU_ASSERT_TRUE(is_whole(buf_slice(&file)));
