@@ -171,6 +171,50 @@ UNIT_TEST(import_formats, a_value_may_vanish_only_if_all_its_elements_expire)
     }
 }
 
+/* Counts the keys of a file, whose values are decoded, and the skipped ones. */
+static uint32_t count_items(struct slice file)
+{
+    struct import_rdb rdb;
+    struct import_rdb_item item;
+    struct import_size size;
+    uint32_t count = 0;
+    CU_ASSERT(import_rdb_begin(&rdb, file));
+    while (import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
+        count += item.kind == IMPORT_RDB_SKIPPED ||
+                 (item.kind == IMPORT_RDB_KEY && item.module == NULL &&
+                  import_elements_measure(item.type, item.value, &size));
+    }
+    CU_ASSERT(item.kind == IMPORT_RDB_END || rdb.error[0] != '\0');
+    import_rdb_end(&rdb);
+    return count;
+}
+
+UNIT_TEST(import_formats, any_changed_byte_of_newer_types_gives_items_or_an_error)
+{
+    enum { HEADER_BYTES = 9 };
+    static const struct row {
+        const char *file;
+        uint32_t count;
+    } rows[] = {
+        {DUMP("\xf2\1\1\1x\xf1\x20\1k\1\1v\x6b\1\x1e\1k\x0b\x0b~~~\2~\1\1\5\1\xff"), 2},
+        {DUMP("\x1c\1k\2\1\5~~\1v\1\1{8}\x21\1k\1\1v\x22\1k{8}\1v\x23\1k{8}\1\1\1v\x24\1k\1"), 5},
+        {"VALKEY081\x17\1k\1\1p\1\1x\1v\xff" TIME("~"), 1},
+    };
+    EACH_ROW(row, rows)
+    {
+        struct buf file = {0};
+        import_lab_put(&file, row->file);
+        CU_ASSERT_EQUAL(count_items(buf_slice(&file)), row->count);
+        for (size_t at = HEADER_BYTES; at < buf_size(&file); at++) {
+            for (int change = 0; change <= UINT8_MAX; change++) {
+                file.bytes[at]++;
+                (void)count_items(buf_slice(&file));
+            }
+        }
+        buf_deinit(&file);
+    }
+}
+
 /* ---- Commands ---- */
 
 static void put_payload(struct buf *out, const char *body, uint16_t version)
