@@ -125,7 +125,7 @@ def test_bad_input_removes_nothing(rig):
         (gzip.compress(GOOD), "zcat FILE | quorumctl import -"),
         (lzma.compress(GOOD), "xzcat FILE"),
         (b"SQLite format 3\0", "quorumctl restore"),
-        (rdb(key(28, b"grid", b""), header=b"REDIS0014"), '"grid" has RDB type 28 (an array)'),
+        (rdb(key(99, b"grid", b""), header=b"REDIS0014"), '"grid" has RDB type 99 (unknown to this version)'),
     ):
         rig.refuses_file(data, says)
     rig.write("good", GOOD)
