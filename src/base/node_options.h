@@ -209,6 +209,9 @@ OPTION(server, redis_version, STRING, "redis-version", "7.4.0", clients, "VERSIO
 OPTION(replica, json_choice, WORD, "json-and-search", "yes", clients, "yes|no",
        "offer the JSON commands; a cluster that an earlier version created has no until CONFIG SET",
        WORDS("yes", "no"), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(replica, redis_compat, WORD, "redis-compat", "7.0", clients, "7.0|7.4|8",
+       "version of Redis to follow where results differ, such as in the digits of numbers",
+       .words = redis_compat_names, .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
 OPTION(server, protected_mode, BOOLEAN, "protected-mode", "yes", clients, "yes|no",
        "accept only local clients while no password is set",
        .flags = CONFIG_MUTABLE)

@@ -20,6 +20,7 @@ static struct replica_options replica_options_of(const struct server *server)
     options.limits = server->config->replica.limits;
     options.budgets = server->config->replica.budgets;
     options.json_choice = server->config->replica.json_choice;
+    options.redis_compat = server->config->replica.redis_compat;
     options.memory.evicts_at_safe_limit = server->config->replica.memory.evicts_at_safe_limit;
     options.memory.has_safe_eviction = config_sets_safe_eviction(server->config);
     return options;

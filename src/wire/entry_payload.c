@@ -206,7 +206,8 @@ void entry_payload_put_settings(struct buf *out, const struct entry_header *head
     ASSERT(settings->level > 0);
     entry_payload_set_header(buf_reserve(out, ENTRY_PAYLOAD_HEADER_BYTES), header);
     buf_commit(out, ENTRY_PAYLOAD_HEADER_BYTES);
-    bytes_put_u32(out, settings->level | (uint32_t)settings->json << 16);
+    bytes_put_u32(out, settings->level | (uint32_t)settings->json << 16 |
+                           (uint32_t)settings->redis_compat << 24);
     bytes_put_u32(out, 0);
     bytes_put_u64(out, (uint64_t)settings->epoch_ms);
 }
@@ -302,7 +303,8 @@ enum result entry_payload_get_settings(struct bytes_reader *reader, struct entry
     struct bytes_reader copy = *reader;
     uint32_t both = bytes_get_u32(&copy);
     struct entry_settings settings = {.level = both & 0xffff,
-                                      .json = (enum entry_json)(both >> 16)};
+                                      .json = (enum entry_json)(both >> 16 & 0xff),
+                                      .redis_compat = (uint8_t)(both >> 24)};
     uint32_t zero = bytes_get_u32(&copy);
     settings.epoch_ms = (int64_t)bytes_get_u64(&copy);
     if (copy.bad || zero != 0 || settings.level == 0 || bytes_left(&copy) > 0) {
@@ -311,6 +313,12 @@ enum result entry_payload_get_settings(struct bytes_reader *reader, struct entry
     *out = settings;
     *reader = copy;
     return RESULT_OK;
+}
+
+static bool are_too_new(const struct entry_settings *settings)
+{
+    return settings->level > LEVEL_LATEST || settings->json > ENTRY_JSON_NO ||
+           settings->redis_compat > ENTRY_REDIS_COMPAT_MAX;
 }
 
 enum result entry_payload_get_script(struct bytes_reader *reader, struct entry_script *out)
@@ -376,8 +384,7 @@ enum result entry_payload_judge(struct slice payload)
         return entry_payload_get_check(&reader, &check);
     case ENTRY_SETTINGS:
         result = entry_payload_get_settings(&reader, &settings);
-        result = result == RESULT_OK && settings.json > ENTRY_JSON_NO ? RESULT_VERSION : result;
-        return result == RESULT_OK && settings.level > LEVEL_LATEST ? RESULT_VERSION : result;
+        return result == RESULT_OK && are_too_new(&settings) ? RESULT_VERSION : result;
     case ENTRY_SCRIPT:
         return entry_payload_get_script(&reader, &script);
     case ENTRY_SKIP:

@@ -118,11 +118,14 @@ struct entry_check {
 /* The value of json-and-search in the entry that gives a new cluster its level. */
 enum entry_json { ENTRY_JSON_NONE, ENTRY_JSON_YES, ENTRY_JSON_NO };
 
+enum { ENTRY_REDIS_COMPAT_MAX = 2 };
+
 /* What every node goes by from the entry on that says so. */
 struct entry_settings {
     uint32_t level;
     int64_t epoch_ms;
     enum entry_json json;
+    uint8_t redis_compat; /* of a new cluster, from LEVEL_REDIS_COMPAT on; 0: the default */
 };
 
 /* What becomes of the script that runs in an entry, behind the first parts of its steps. */

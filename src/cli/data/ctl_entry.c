@@ -2,6 +2,7 @@
 #include "cli/data/ctl_entry.h"
 
 #include "cli/ctl_text.h"
+#include "kv/keyspace/keyspace_limits.h"
 #include "wire/entry_skip.h"
 #include "wire/shard/call_entry.h"
 #include "wire/shard/shard_step.h"
@@ -201,6 +202,9 @@ static enum result read_settings(struct bytes_reader *bytes, struct buf *out)
                           settings.json == ENTRY_JSON_NONE  ? ""
                           : settings.json == ENTRY_JSON_YES ? ", json-and-search yes"
                                                             : ", json-and-search no");
+        if (settings.redis_compat != REDIS_COMPAT_7_0 && settings.redis_compat <= REDIS_COMPAT_8) {
+            buf_append_format(out, ", redis-compat %s", redis_compat_names[settings.redis_compat]);
+        }
     }
     return result;
 }

@@ -49,6 +49,8 @@ static const struct option_row rows[] = {
     {OPTION_JSON, offsetof(struct cluster_options, json_choice), 0, 0,
      (const char *const[]){[JSON_CHOICE_YES] = "yes", [JSON_CHOICE_NO] = "no", NULL},
      LEVEL_MODULE_TYPES},
+    {OPTION_REDIS_COMPAT, offsetof(struct cluster_options, redis_compat), 0, 0, redis_compat_names,
+     LEVEL_REDIS_COMPAT},
     {OPTION_SAFE_EVICTION, offsetof(struct cluster_options, evicts_at_safe_limit), 0, 0, no_yes,
      LEVEL_EVICTION_OPTION},
     {OPTION_INHERITS_EVICTION, offsetof(struct cluster_options, inherits_eviction), 0, 0, no_yes,
@@ -186,6 +188,7 @@ void cluster_options_follow(struct keyspace *keyspace)
     keyspace_set_limits(keyspace, &options.limits);
     keyspace_set_budgets(keyspace, &options.budgets);
     keyspace_set_json_choice(keyspace, options.json_choice);
+    keyspace_set_redis_compat(keyspace, options.redis_compat);
     keyspace_pause_expiry(keyspace, options.paused_until_ms);
 }
 

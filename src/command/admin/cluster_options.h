@@ -19,6 +19,7 @@
 
 #define OPTION_MAXDATA "maxdata"
 #define OPTION_JSON "json-and-search"
+#define OPTION_REDIS_COMPAT "redis-compat"
 #define OPTION_SAFE_EVICTION "evict-at-safe-limit"
 
 /* Rows that only an upgrade writes (replica/settings/shared_options.h). Their value is "yes". */
@@ -33,6 +34,7 @@ struct cluster_options {
     int64_t memory_bytes_max;
     uint32_t memory_policy;        /* enum eviction_policy */
     uint32_t json_choice;          /* enum json_choice */
+    uint32_t redis_compat;         /* enum redis_compat */
     bool has_safe_eviction;        /* evict-at-safe-limit was set */
     uint32_t evicts_at_safe_limit; /* these three are 0 or 1 */
     uint32_t inherits_eviction;
@@ -68,7 +70,7 @@ void cluster_options_keep(struct keyspace *keyspace, struct slice name, struct s
 
 /* ---- Having them set, on all nodes ---- */
 
-enum { CLUSTER_OPTIONS_MAX = 20, CLUSTER_OPTION_BYTES = ACCESS_HASH_DIGITS };
+enum { CLUSTER_OPTIONS_MAX = 32, CLUSTER_OPTION_BYTES = ACCESS_HASH_DIGITS };
 
 /* The arguments of QUORUM SET. Do not copy it. */
 struct cluster_options_change {

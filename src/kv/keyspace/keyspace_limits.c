@@ -26,6 +26,8 @@ void keyspace_set_budgets(struct keyspace *keyspace, const struct budgets *budge
     cold_choose_parts(keyspace);
 }
 
+const char *const redis_compat_names[] = {"7.0", "7.4", "8", NULL};
+
 enum redis_compat keyspace_redis_compat(const struct keyspace *keyspace)
 {
     return keyspace->redis_compat;

@@ -32,6 +32,7 @@ void keyspace_set_json_choice(struct keyspace *keyspace, enum json_choice choice
 
 /* The option redis-compat: the version of Redis to follow where versions differ in a result. */
 enum redis_compat { REDIS_COMPAT_7_0, REDIS_COMPAT_7_4, REDIS_COMPAT_8 };
+extern const char *const redis_compat_names[]; /* in that order, and then NULL */
 enum redis_compat keyspace_redis_compat(const struct keyspace *keyspace);
 void keyspace_set_redis_compat(struct keyspace *keyspace, enum redis_compat compat);
 

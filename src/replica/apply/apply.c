@@ -267,7 +267,7 @@ static void apply_settings(struct replica *replica, struct bytes_reader *reader)
     const uint32_t before = keyspace_level(replica->keyspace);
     settings_apply(replica, &settings);
     if (settings.level > before && settings.level >= LEVEL_MODULE_TYPES) {
-        shared_options_level_rose(replica, before, settings.json);
+        shared_options_level_rose(replica, before, &settings);
         acl_users_load(replica->users, replica->keyspace); /* rules now cover the new commands */
     }
 }

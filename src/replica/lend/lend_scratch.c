@@ -46,6 +46,7 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
     keyspace_set_limits(scratch->keyspace, keyspace_limits(replica->keyspace));
     keyspace_set_budgets(scratch->keyspace, keyspace_budgets(replica->keyspace));
     keyspace_set_json_choice(scratch->keyspace, keyspace_json_choice(replica->keyspace));
+    keyspace_set_redis_compat(scratch->keyspace, keyspace_redis_compat(replica->keyspace));
     keyspace_set_access(scratch->keyspace,
                         &(struct keyspace_access){keyspace_counts_access(replica->keyspace),
                                                   replica->options.memory.lfu_log_factor,

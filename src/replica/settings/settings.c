@@ -10,6 +10,8 @@
 #include "replica/replica_internal.h"
 #include "replica/time/wall_clocks.h"
 
+_Static_assert((int)REDIS_COMPAT_8 == ENTRY_REDIS_COMPAT_MAX, "an entry can carry every value");
+
 /* What is less is slewed away. */
 enum { EPOCH_ERROR_MS_MAX = 500 };
 
@@ -220,6 +222,9 @@ bool settings_are_due(const struct replica *replica, int64_t stamp_ms, struct en
         level = first > level ? first : level;
         out->level = level > in_force.level ? level : in_force.level;
         out->json = first_json(replica, out->level);
+        if (out->json != ENTRY_JSON_NONE && out->level >= LEVEL_REDIS_COMPAT) {
+            out->redis_compat = (uint8_t)replica->options.redis_compat;
+        }
     }
     int64_t error_ms = stamp_ms - settings_clock_now(replica);
     bool is_far = error_ms > EPOCH_ERROR_MS_MAX || error_ms < -EPOCH_ERROR_MS_MAX;

@@ -9,10 +9,10 @@
  * A new cluster chooses its level before it takes its first command, and does not wait for absent
  * members. They hold no data, and can join once they run a version that knows the level.
  *
- * json-and-search must be decided before a new cluster answers any client, so it is part of the
- * entry that sets the first feature level. A cluster of version 0.1.0 that was never written to has
- * the same log as a new one. Only a mark in the cluster's ID tells them apart, whichever node
- * leads.
+ * json-and-search and redis-compat must be decided before a new cluster answers any client, so they
+ * are part of the entry that sets the first feature level. A cluster of version 0.1.0 that was
+ * never written to has the same log as a new one. Only a mark in the cluster's ID tells them apart,
+ * whichever node leads.
  */
 #ifndef QUORUM_REPLICA_SETTINGS_SETTINGS_H
 #define QUORUM_REPLICA_SETTINGS_SETTINGS_H

@@ -57,10 +57,15 @@ static void keep_first(struct replica *replica, const char *name, bool is_yes)
                          slice_of_string(is_yes ? "yes" : "no"), true);
 }
 
-void shared_options_level_rose(struct replica *replica, uint32_t before, enum entry_json json)
+void shared_options_level_rose(struct replica *replica, uint32_t before,
+                               const struct entry_settings *settings)
 {
-    if (before < LEVEL_MODULE_TYPES && json != ENTRY_JSON_NONE) {
-        keep_first(replica, OPTION_JSON, json == ENTRY_JSON_YES);
+    if (before < LEVEL_MODULE_TYPES && settings->json != ENTRY_JSON_NONE) {
+        keep_first(replica, OPTION_JSON, settings->json == ENTRY_JSON_YES);
+    }
+    if (before < LEVEL_REDIS_COMPAT && settings->redis_compat != REDIS_COMPAT_7_0) {
+        cluster_options_keep(replica->keyspace, SLICE_LITERAL(OPTION_REDIS_COMPAT),
+                             slice_of_string(redis_compat_names[settings->redis_compat]), true);
     }
     if (shards_state(replica)->number == SHARD_FIRST && before < LEVEL_EVICTION_OPTION &&
         keyspace_level(replica->keyspace) >= LEVEL_EVICTION_OPTION) {
@@ -73,6 +78,7 @@ void shared_options_level_rose(struct replica *replica, uint32_t before, enum en
     }
     shared_options_changed(replica);
     keyspace_set_json_choice(replica->keyspace, replica->cluster_options.json_choice);
+    keyspace_set_redis_compat(replica->keyspace, replica->cluster_options.redis_compat);
 }
 
 /* Whether this node gave the cluster its name, since its last start. */

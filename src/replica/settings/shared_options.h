@@ -13,7 +13,8 @@
  * each goes by its own, as before, INFO and the log say how they differ (differences.h), and the
  * first CONFIG SET on any node settles it for all.
  *
- * A new cluster gets json-and-search together with its first feature level (settings.h).
+ * A new cluster gets json-and-search and redis-compat together with its first feature level
+ * (settings.h).
  *
  * At feature level 5, a policy without maxmemory evicts at the safe limit. Shard 0 records whether
  * the cluster ran so when it leaves that level, and evict-at-safe-limit then defaults to yes. The
@@ -44,7 +45,8 @@ void shared_options_changed(struct replica *replica);
 void shared_options_overrule(struct replica *replica);
 
 /* An entry has raised the level from before to LEVEL_MODULE_TYPES or beyond. */
-void shared_options_level_rose(struct replica *replica, uint32_t before, enum entry_json json);
+void shared_options_level_rose(struct replica *replica, uint32_t before,
+                               const struct entry_settings *settings);
 
 /* Once a turn: writes the first ones, if that is this node's to do. */
 void shared_options_turn(struct replica *replica);

@@ -23,6 +23,7 @@ void config_show(const struct config *config, const struct cluster_options *clus
     const uint32_t json_choice = cluster == NULL ? JSON_CHOICE_UNSET : cluster->json_choice;
     *out = *config;
     out->replica.json_choice = json_choice == JSON_CHOICE_YES ? JSON_CHOICE_YES : JSON_CHOICE_NO;
+    out->replica.redis_compat = cluster == NULL ? REDIS_COMPAT_7_0 : cluster->redis_compat;
     out->replica.memory.evicts_at_safe_limit =
         cluster != NULL && cluster_options_evict_at_safe_limit(
                                cluster, config_sets_safe_eviction(config) &&
