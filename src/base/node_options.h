@@ -212,6 +212,12 @@ OPTION(replica, json_choice, WORD, "json-and-search", "yes", clients, "yes|no",
 OPTION(replica, redis_compat, WORD, "redis-compat", "7.0", clients, "7.0|7.4|8",
        "version of Redis to follow where results differ, such as in the digits of numbers",
        .words = redis_compat_names, .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(replica, search_dialect, INTEGER, "search-default-dialect", "1", clients, "1-4",
+       "dialect of search queries without DIALECT",
+       RANGE(1, 4), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(replica, search_scorer, WORD, "search-default-scorer", "auto", clients, "SCORER",
+       "scorer of search queries without SCORER; auto: BM25STD with redis-compat 8, or else TFIDF",
+       .words = catalog_scorer_names, .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
 OPTION(server, protected_mode, BOOLEAN, "protected-mode", "yes", clients, "yes|no",
        "accept only local clients while no password is set",
        .flags = CONFIG_MUTABLE)
