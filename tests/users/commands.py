@@ -235,7 +235,7 @@ quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
 slowlog|help,len,reset
 ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor|del,gc,help,read
 ft.drop ft.dropindex ft.hybrid ft.info ft.profile ft.search ft.tagvals
-ft.config|get,help,set ft.explain ft.explaincli ft.syndump ft.synupdate
+ft.aliaslist ft.config|get,help,set ft.explain ft.explaincli ft.syndump ft.synupdate
 json.debug|help object|help xgroup|help xinfo|help
 asking auth bgrewriteaof bgsave dbsize discard echo exec hello info lastsave lolwut multi pfselftest
 ping punsubscribe quit readonly readwrite replconf reset role save select sunsubscribe time

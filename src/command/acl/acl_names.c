@@ -59,7 +59,7 @@ static const struct {
 } later_names[] = {
     {"quorum|admit-shard", LEVEL_GENERATIONS},      {"quorum|locks", LEVEL_GENERATIONS},
     {"quorum|mark-drained", LEVEL_DRAINED_SHARDS},  {"quorum|replace-shard", LEVEL_GENERATIONS},
-    {"quorum|spanning-scripts", LEVEL_GENERATIONS},
+    {"quorum|spanning-scripts", LEVEL_GENERATIONS}, {"ft.aliaslist", LEVEL_LATER_SEARCH},
 };
 
 static int compare(const void *wanted, const void *row)
