@@ -261,7 +261,7 @@ void replica_visit_differences(const struct replica *replica, replica_difference
 
 /* The options that the cluster has, borrowed until the next turn; NULL while its level does not
  * allow for any. */
-const struct cluster_options *replica_cluster_options(const struct replica *replica);
+const struct cluster_options *replica_cluster_options(struct replica *replica);
 /* How often they may have changed. */
 uint64_t replica_cluster_options_changes(const struct replica *replica);
 

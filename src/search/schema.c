@@ -3,7 +3,6 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
-#include "search/language.h"
 #include "search/schema_internal.h"
 
 /* No encoded definition has more arguments. */
@@ -264,11 +263,15 @@ static bool take_index_option(struct search_arguments *arguments, struct schema 
         struct slice name;
         return arguments_take_text(arguments, &name) &&
                language_find(name, &schema->language, arguments->error) &&
-               (!schema->is_basic || schema->language != LANGUAGE_CHINESE ||
+               (schema->grammar >= LEVEL_SEARCH_TEXT || schema->language != LANGUAGE_CHINESE ||
                 search_refuse(arguments->error, "LANGUAGE chinese"));
     }
     if (arguments_take_keyword(arguments, "SCORE")) {
         return take_score(arguments, &schema->score);
+    }
+    if (schema->grammar >= LEVEL_LATER_SEARCH && arguments_take_keyword(arguments, "TEMPORARY")) {
+        return search_refuse_with(arguments->error, "TEMPORARY",
+                                  "leave it out, and remove the index with FT.DROPINDEX");
     }
     if (arguments_take_keyword(arguments, "TEMPORARY") ||
         arguments_take_keyword(arguments, "ASYNC") ||
@@ -278,11 +281,11 @@ static bool take_index_option(struct search_arguments *arguments, struct schema 
     return take_flag_or_text(arguments, schema);
 }
 
-static struct schema *parse(struct text_list words, bool is_basic, struct search_error *error)
+struct schema *schema_parse_at(struct text_list words, uint32_t grammar, struct search_error *error)
 {
     static const struct slice all_keys = {NULL, 0};
     struct search_arguments arguments = {words, error, "FT.CREATE"};
-    struct schema model = {.language = LANGUAGE_ENGLISH, .score = 1, .is_basic = is_basic};
+    struct schema model = {.language = LANGUAGE_ENGLISH, .score = 1, .grammar = grammar};
     if (words.count > WORDS_MAX) {
         search_fail(error, "ERR a definition is limited to %d arguments", WORDS_MAX);
         return NULL;
@@ -308,12 +311,7 @@ static struct schema *parse(struct text_list words, bool is_basic, struct search
 
 struct schema *schema_parse(struct text_list words, struct search_error *error)
 {
-    return parse(words, false, error);
-}
-
-struct schema *schema_parse_basic(struct text_list words, struct search_error *error)
-{
-    return parse(words, true, error);
+    return schema_parse_at(words, LEVEL_LATEST, error);
 }
 
 struct schema *schema_extend(const struct schema *schema, struct text_list words,

@@ -7,6 +7,8 @@
 #define QUORUM_SEARCH_SCHEMA_H
 
 #include "base/buf.h"
+#include "base/level.h"
+#include "search/language.h"
 #include "search/search_arguments.h"
 
 enum {
@@ -29,7 +31,14 @@ __extension__ typedef unsigned __int128 text_mask;
 enum field_type { FIELD_TEXT, FIELD_NUMERIC, FIELD_GEO, FIELD_TAG, FIELD_VECTOR };
 
 /* These three are numbered as in RediSearch's RDB files. */
-enum vector_element { VECTOR_FLOAT32, VECTOR_FLOAT64, VECTOR_BFLOAT16, VECTOR_FLOAT16 };
+enum vector_element {
+    VECTOR_FLOAT32,
+    VECTOR_FLOAT64,
+    VECTOR_BFLOAT16,
+    VECTOR_FLOAT16,
+    VECTOR_INT8,
+    VECTOR_UINT8
+};
 enum vector_metric { VECTOR_L2, VECTOR_IP, VECTOR_COSINE };
 enum vector_algorithm { VECTOR_FLAT, VECTOR_HNSW };
 
@@ -45,12 +54,20 @@ struct vector_options {
     double epsilon;
 };
 
+enum { VECTOR_ELEMENTS = VECTOR_UINT8 + 1 };
+
+static inline bool vector_element_is_integer(enum vector_element element)
+{
+    return element >= VECTOR_INT8;
+}
+
 /* Of one vector, as clients send it. */
 static inline size_t vector_bytes(const struct vector_options *options)
 {
-    return (size_t)options->dimension * (options->element == VECTOR_FLOAT32   ? 4
-                                         : options->element == VECTOR_FLOAT64 ? 8
-                                                                              : 2);
+    return (size_t)options->dimension * (options->element == VECTOR_FLOAT32            ? 4
+                                         : options->element == VECTOR_FLOAT64          ? 8
+                                         : vector_element_is_integer(options->element) ? 1
+                                                                                       : 2);
 }
 
 struct schema_field {
@@ -97,16 +114,17 @@ struct schema {
     uint32_t fields_count;
     uint32_t text_fields_count;
     text_mask phonetic_fields;
-    bool is_basic;  /* PHONETIC and Chinese are refused, as they are below LEVEL_SEARCH_TEXT */
-    uint32_t level; /* the feature level for its JSON paths; set by whoever reads documents */
-    void *storage;  /* private */
+    uint32_t grammar; /* the feature level that decides which arguments are accepted */
+    uint32_t level;   /* the feature level for its paths, filter and words; set by its user */
+    void *storage;    /* private */
 };
 
 /* Parses the arguments of FT.CREATE from the index's name on, and copies them. NULL: an error. */
 struct schema *schema_parse(struct text_list words, struct search_error *error);
 
-/* As schema_parse, for a schema with is_basic. */
-struct schema *schema_parse_basic(struct text_list words, struct search_error *error);
+/* As schema_parse, with the arguments and errors of a feature level. */
+struct schema *schema_parse_at(struct text_list words, uint32_t grammar,
+                               struct search_error *error);
 
 /* A new schema with further fields: the arguments of FT.ALTER after ADD. NULL: an error. */
 struct schema *schema_extend(const struct schema *schema, struct text_list words,
@@ -133,6 +151,17 @@ struct slice schema_option_field(const struct schema *schema, enum document_opti
 
 /* Whether a field holds such an option. As in RediSearch, replies leave those out. */
 bool schema_is_option_field(const struct schema *schema, struct slice name);
+
+static inline bool schema_may_be_chinese(const struct schema *schema)
+{
+    return schema->language == LANGUAGE_CHINESE || schema->language_field.size > 0;
+}
+
+/* The value of tokenizer.folds_width for the TEXT fields, and for queries of them. */
+static inline bool schema_folds_width(const struct schema *schema)
+{
+    return schema->level >= LEVEL_LATER_SEARCH && schema_may_be_chinese(schema);
+}
 
 /* Whether the key begins with one of the prefixes. */
 bool schema_covers_key(const struct schema *schema, struct slice key);

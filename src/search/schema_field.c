@@ -4,17 +4,23 @@
 #include <math.h>
 
 #include "base/bytes.h"
+#include "base/min_max.h"
 #include "base/number.h"
 
 enum { DEFAULT_M = 16, DEFAULT_EF_CONSTRUCTION = 200, DEFAULT_EF_RUNTIME = 10 };
 
 /* Each list is in the order of its enum, and ends with NULL. */
 static const char *const type_names[] = {"TEXT", "NUMERIC", "GEO", "TAG", "VECTOR", NULL};
-static const char *const algorithm_names[] = {"FLAT", "HNSW", NULL};
-static const char *const element_names[] = {"FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16", NULL};
+static const char *const algorithm_names[] = {"FLAT", "HNSW", "SVS-VAMANA", NULL};
+static const char *const element_names[] = {"FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16",
+                                            "INT8",    "UINT8",   NULL};
 static const char *const metric_names[] = {"L2", "IP", "COSINE", NULL};
 
-static const char *const unsupported_words[] = {
+/* This algorithm is stored as HNSW. */
+enum { ALGORITHM_VAMANA = VECTOR_HNSW + 1 };
+
+/* These are refused by name below LEVEL_LATER_SEARCH. */
+static const char *const later_words[] = {
     "GEOSHAPE", "SVS-VAMANA", "INT8", "UINT8", "RERANK", "COMPRESSION", "TRAINING_THRESHOLD", NULL};
 
 /* A path with one of these spellings would be misread unless AS follows it. */
@@ -55,18 +61,29 @@ static int find_name(const char *const *names, struct slice word)
 }
 
 /* Refuses the word if it names a feature of RediSearch that is left out. */
-static bool check_supported(struct slice word, struct search_error *error)
+static bool check_supported(struct slice word, uint32_t grammar, struct search_error *error)
 {
-    const int found = find_name(unsupported_words, word);
-    return found < 0 || search_refuse(error, unsupported_words[found]);
+    if (grammar < LEVEL_LATER_SEARCH) {
+        const int found = find_name(later_words, word);
+        return found < 0 || search_refuse(error, later_words[found]);
+    }
+    if (slice_is_word(word, "compression") || slice_is_word(word, "training_threshold")) {
+        return search_refuse_with(error,
+                                  "COMPRESSION with its TRAINING_THRESHOLD, in HNSW or FLAT,",
+                                  "to save memory, use TYPE FLOAT16 or INT8");
+    }
+    return slice_is_word(word, "geoshape") ? search_refuse_with(error, "GEOSHAPE", GEOSHAPE_REMEDY)
+           : slice_is_word(word, "rerank") ? search_refuse_with(error, "RERANK", RERANK_REMEDY)
+                                           : true;
 }
 
 /* Takes one of the names. */
-static bool take_choice(struct search_arguments *arguments, const char *const *names,
-                        const char *choices, int *out)
+static bool take_choice(struct search_arguments *arguments, uint32_t grammar,
+                        const char *const *names, const char *choices, int *out)
 {
     struct slice word;
-    if (!arguments_take_text(arguments, &word) || !check_supported(word, arguments->error)) {
+    if (!arguments_take_text(arguments, &word) ||
+        !check_supported(word, grammar, arguments->error)) {
         return false;
     }
     *out = find_name(names, word);
@@ -101,19 +118,77 @@ static bool take_factor(struct search_arguments *arguments, double *out)
 /* The element and the metric are -1 until they are given. */
 struct vector_draft {
     struct vector_options options;
+    uint32_t grammar;
+    int algorithm;
     int element;
     int metric;
+    int compression; /* a position in compression_names */
+    bool has_threshold;
+    bool reduces;
 };
+
+static const char *const compression_names[] = {
+    "NO_COMPRESSION", "LVQ4", "LVQ8", "LVQ4x4", "LVQ4x8", "LeanVec4x8", "LeanVec8x8", NULL};
+enum { COMPRESSION_NONE = 0, COMPRESSION_FIRST_LEANVEC = 5, TRAINING_THRESHOLD_MIN = 1024 };
+
+/* False: the next argument is no parameter of only SVS-VAMANA, or there is an error. Those about
+ * compression are checked, and have no effect. */
+static bool take_vamana_parameter(struct search_arguments *arguments, struct vector_draft *draft)
+{
+    struct vector_options *options = &draft->options;
+    uint32_t count = 0;
+    if (arguments_take_keyword(arguments, "GRAPH_MAX_DEGREE")) {
+        const bool is_valid = take_count(arguments, 1, 2 * SCHEMA_M_MAX, &count);
+        options->m = max_u32(count / 2, 2); /* the lowest layer of HNSW has the degree 2 * M */
+        return is_valid;
+    }
+    if (arguments_take_keyword(arguments, "CONSTRUCTION_WINDOW_SIZE")) {
+        return take_count(arguments, 1, SCHEMA_EF_MAX, &options->ef_construction);
+    }
+    if (arguments_take_keyword(arguments, "SEARCH_WINDOW_SIZE")) {
+        return take_count(arguments, 1, SCHEMA_EF_MAX, &options->ef_runtime);
+    }
+    if (arguments_take_keyword(arguments, "COMPRESSION")) {
+        return take_choice(arguments, draft->grammar, compression_names,
+                           "LVQ4, LVQ8, LVQ4x4, LVQ4x8, LeanVec4x8 or LeanVec8x8",
+                           &draft->compression);
+    }
+    if (arguments_take_keyword(arguments, "TRAINING_THRESHOLD")) {
+        draft->has_threshold = true;
+        return take_count(arguments, TRAINING_THRESHOLD_MIN, UINT32_MAX, &count);
+    }
+    if (arguments_take_keyword(arguments, "REDUCE")) {
+        draft->reduces = true;
+        return take_count(arguments, 1, SCHEMA_DIMENSION_MAX, &count);
+    }
+    return false;
+}
+
+static bool check_compression(const struct vector_draft *draft, struct search_error *error)
+{
+    if (draft->has_threshold && draft->compression == COMPRESSION_NONE) {
+        return search_fail(error,
+                           "TRAINING_THRESHOLD is irrelevant without COMPRESSION; leave it out");
+    }
+    return !draft->reduces || draft->compression >= COMPRESSION_FIRST_LEANVEC ||
+           search_fail(
+               error,
+               "REDUCE is irrelevant unless COMPRESSION is LeanVec4x8 or LeanVec8x8; leave it out");
+}
 
 static bool take_vector_parameter(struct search_arguments *arguments, struct vector_draft *draft)
 {
     struct vector_options *options = &draft->options;
     if (arguments_take_keyword(arguments, "TYPE")) {
-        return take_choice(arguments, element_names, "FLOAT32, FLOAT64, FLOAT16 or BFLOAT16",
+        return take_choice(arguments, draft->grammar, element_names,
+                           draft->grammar < LEVEL_LATER_SEARCH
+                               ? "FLOAT32, FLOAT64, FLOAT16 or BFLOAT16"
+                               : "FLOAT32, FLOAT64, FLOAT16, BFLOAT16, INT8 or UINT8",
                            &draft->element);
     }
     if (arguments_take_keyword(arguments, "DISTANCE_METRIC")) {
-        return take_choice(arguments, metric_names, "L2, IP or COSINE", &draft->metric);
+        return take_choice(arguments, draft->grammar, metric_names, "L2, IP or COSINE",
+                           &draft->metric);
     }
     if (arguments_take_keyword(arguments, "DIM")) {
         return take_count(arguments, 1, SCHEMA_DIMENSION_MAX, &options->dimension);
@@ -124,7 +199,7 @@ static bool take_vector_parameter(struct search_arguments *arguments, struct vec
         int64_t hint;
         return arguments_take_integer(arguments, 0, INT64_MAX, &hint);
     }
-    if (options->algorithm == VECTOR_HNSW) {
+    if (draft->algorithm == VECTOR_HNSW) {
         if (arguments_take_keyword(arguments, "M")) {
             return take_count(arguments, 2, SCHEMA_M_MAX, &options->m);
         }
@@ -134,21 +209,26 @@ static bool take_vector_parameter(struct search_arguments *arguments, struct vec
         if (arguments_take_keyword(arguments, "EF_RUNTIME")) {
             return take_count(arguments, 1, SCHEMA_EF_MAX, &options->ef_runtime);
         }
-        if (arguments_take_keyword(arguments, "EPSILON")) {
-            return take_factor(arguments, &options->epsilon);
-        }
+    }
+    if (draft->algorithm != VECTOR_FLAT && arguments_take_keyword(arguments, "EPSILON")) {
+        return take_factor(arguments, &options->epsilon);
+    }
+    if (draft->algorithm == ALGORITHM_VAMANA &&
+        (take_vamana_parameter(arguments, draft) || arguments->error->text[0] != '\0')) {
+        return arguments->error->text[0] == '\0';
     }
     const struct slice word = arguments->rest.items[0];
-    return check_supported(word, arguments->error) &&
+    return check_supported(word, draft->grammar, arguments->error) &&
            search_fail(arguments->error, "Bad arguments for algorithm %s: %.*s",
-                       algorithm_names[options->algorithm], SEARCH_SHOWN(word));
+                       algorithm_names[draft->algorithm], SEARCH_SHOWN(word));
 }
 
-static bool take_vector(struct search_arguments *arguments, struct vector_options *out)
+static bool take_vector(struct search_arguments *arguments, uint32_t grammar,
+                        struct vector_options *out)
 {
     int algorithm;
     struct search_arguments parameters = *arguments;
-    if (!take_choice(arguments, algorithm_names, "FLAT or HNSW", &algorithm)) {
+    if (!take_choice(arguments, grammar, algorithm_names, "FLAT or HNSW", &algorithm)) {
         return false;
     }
     arguments->keyword = "vector similarity number of parameters";
@@ -162,11 +242,13 @@ static bool take_vector(struct search_arguments *arguments, struct vector_option
                            parameters.rest.count);
     }
     struct vector_draft draft = {
-        .options = {.algorithm = (enum vector_algorithm)algorithm,
+        .options = {.algorithm = algorithm == VECTOR_FLAT ? VECTOR_FLAT : VECTOR_HNSW,
                     .m = DEFAULT_M,
                     .ef_construction = DEFAULT_EF_CONSTRUCTION,
                     .ef_runtime = DEFAULT_EF_RUNTIME,
                     .epsilon = SCHEMA_DEFAULT_EPSILON},
+        .grammar = grammar,
+        .algorithm = algorithm,
         .element = -1,
         .metric = -1,
     };
@@ -187,7 +269,7 @@ static bool take_vector(struct search_arguments *arguments, struct vector_option
     *out = draft.options;
     out->element = (enum vector_element)draft.element;
     out->metric = (enum vector_metric)draft.metric;
-    return true;
+    return check_compression(&draft, arguments->error);
 }
 
 /* Takes a keyword, unless it is the path of the next field, as in `weight AS w NUMERIC`. FT.ALTER
@@ -255,8 +337,8 @@ static bool take_option_of_type(struct search_arguments *arguments, const struct
                    : take_flag(arguments, "CASESENSITIVE", &field->is_case_sensitive);
     }
     if (take_option(arguments, "PHONETIC")) {
-        return schema->is_basic ? search_refuse(arguments->error, "PHONETIC")
-                                : take_matcher(arguments, field);
+        return schema->grammar < LEVEL_SEARCH_TEXT ? search_refuse(arguments->error, "PHONETIC")
+                                                   : take_matcher(arguments, field);
     }
     return take_option(arguments, "WEIGHT") ? take_factor(arguments, &field->weight)
                                             : take_flag(arguments, "NOSTEM", &field->has_no_stems);
@@ -300,7 +382,8 @@ static bool take_options(struct search_arguments *arguments, const struct schema
     "; use TEXT, TAG, NUMERIC, GEO or VECTOR. If it is meant as an option, check its spelling, "   \
     "and the count after FLAT or HNSW"
 
-static bool take_type(struct search_arguments *arguments, struct schema_field *field)
+static bool take_type(struct search_arguments *arguments, uint32_t grammar,
+                      struct schema_field *field)
 {
     struct slice word;
     if (!arguments_remain(arguments) || !arguments_take_text(arguments, &word)) {
@@ -309,7 +392,7 @@ static bool take_type(struct search_arguments *arguments, struct schema_field *f
     }
     const int type = find_name(type_names, word);
     if (type < 0) {
-        return check_supported(word, arguments->error) &&
+        return check_supported(word, grammar, arguments->error) &&
                search_fail(arguments->error,
                            "Invalid field type for field `%.*s`: `%.*s`" TYPE_REMEDY,
                            SEARCH_SHOWN(field->name), SEARCH_SHOWN(word));
@@ -340,11 +423,11 @@ bool schema_field_parse(struct search_arguments *arguments, const struct schema 
         return search_fail(arguments->error,
                            "ERR the field `as` cannot be named like a type; choose another name");
     }
-    if (!take_type(arguments, out)) {
+    if (!take_type(arguments, schema->grammar, out)) {
         return false;
     }
     out->separator = default_separator(out, schema->is_json);
-    return (out->type != FIELD_VECTOR || take_vector(arguments, &out->vector)) &&
+    return (out->type != FIELD_VECTOR || take_vector(arguments, schema->grammar, &out->vector)) &&
            take_options(arguments, schema, out);
 }
 

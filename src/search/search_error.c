@@ -17,7 +17,12 @@ bool search_fail(struct search_error *error, const char *format, ...)
 
 bool search_refuse(struct search_error *error, const char *feature)
 {
-    return search_fail(error, "ERR %s is not supported by Quorum; leave it out", feature);
+    return search_refuse_with(error, feature, "leave it out");
+}
+
+bool search_refuse_with(struct search_error *error, const char *feature, const char *remedy)
+{
+    return search_fail(error, "ERR %s is not supported by Quorum; %s", feature, remedy);
 }
 
 bool search_refuse_part(struct search_error *error)

@@ -23,6 +23,12 @@ bool search_fail(struct search_error *error, const char *format, ...) PRINTF_LIK
 /* Refuses a feature of RediSearch by its name, and returns false. */
 bool search_refuse(struct search_error *error, const char *feature);
 
+/* As search_refuse, and names the alternative. */
+bool search_refuse_with(struct search_error *error, const char *feature, const char *remedy);
+
+#define GEOSHAPE_REMEDY "use a GEO field, which finds the points within a distance"
+#define RERANK_REMEDY "leave it out, because only the disk-based indexes of Redis need it"
+
 /* Fails because another node's part of a result is malformed. */
 bool search_refuse_part(struct search_error *error);
 

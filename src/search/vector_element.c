@@ -38,10 +38,19 @@ static inline void set_element(enum vector_element element, double number, uint8
         memcpy(out, &rounded, sizeof(rounded));
     } else if (element == VECTOR_FLOAT64) {
         memcpy(out, &number, sizeof(number));
+    } else if (vector_element_is_integer(element)) {
+        *out = (uint8_t)(int)number;
     } else {
         const uint16_t rounded = round_to_16_bits(number, element == VECTOR_FLOAT16 ? 10 : 7);
         memcpy(out, &rounded, sizeof(rounded));
     }
+}
+
+bool vector_element_fits(enum vector_element element, double number)
+{
+    const int least = element == VECTOR_INT8 ? INT8_MIN : 0;
+    return !vector_element_is_integer(element) ||
+           (number >= least && number <= least + UINT8_MAX && number == (int)number);
 }
 
 void vector_element_put(enum vector_element element, double number, struct buf *out)

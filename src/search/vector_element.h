@@ -18,7 +18,12 @@ static inline float float_from_bits(uint32_t bits)
     return number;
 }
 
-/* Reads an element of any type but FLOAT64. */
+static inline int vector_element_get_integer(enum vector_element element, const uint8_t *bytes)
+{
+    return element == VECTOR_INT8 ? (int8_t)bytes[0] : bytes[0];
+}
+
+/* Reads an element of any floating-point type but FLOAT64. */
 static inline float vector_element_get_float(enum vector_element element, const uint8_t *bytes)
 {
     if (element == VECTOR_FLOAT32) {
@@ -39,6 +44,9 @@ static inline float vector_element_get_float(enum vector_element element, const 
 
 static inline double vector_element_get(enum vector_element element, const uint8_t *bytes)
 {
+    if (vector_element_is_integer(element)) {
+        return vector_element_get_integer(element, bytes);
+    }
     if (element != VECTOR_FLOAT64) {
         return vector_element_get_float(element, bytes);
     }
@@ -47,7 +55,10 @@ static inline double vector_element_get(enum vector_element element, const uint8
     return number;
 }
 
-/* Appends the nearest element, little-endian. */
+/* False for an integer type that does not have this number. */
+bool vector_element_fits(enum vector_element element, double number);
+
+/* Appends the nearest element, little-endian. The number has to fit. */
 void vector_element_put(enum vector_element element, double number, struct buf *out);
 
 /* Whether a vector of whole elements has a NaN. Infinities are allowed. */
@@ -57,7 +68,7 @@ bool vector_has_nan(enum vector_element element, struct slice vector);
 bool vector_is_finite(enum vector_element element, struct slice vector);
 
 /* Writes the vector of length 1 that has the same direction. All its elements are NaN if there is
- * no direction, because the vector is zero or not finite. */
+ * no direction, because the vector is zero or not finite. The type must not be an integer. */
 void vector_normalize(enum vector_element element, struct slice vector, uint8_t *out);
 
 #endif

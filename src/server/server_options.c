@@ -21,6 +21,8 @@ static struct replica_options replica_options_of(const struct server *server)
     options.budgets = server->config->replica.budgets;
     options.json_choice = server->config->replica.json_choice;
     options.redis_compat = server->config->replica.redis_compat;
+    options.search_dialect = server->config->replica.search_dialect;
+    options.search_scorer = server->config->replica.search_scorer;
     options.memory.evicts_at_safe_limit = server->config->replica.memory.evicts_at_safe_limit;
     options.memory.has_safe_eviction = config_sets_safe_eviction(server->config);
     return options;

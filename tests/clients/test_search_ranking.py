@@ -76,6 +76,11 @@ def test_vector_searches_and_steps(client, words, expected):
     assert "".join(row["__key"][-1] for row in hybrid(client, "VSIM @v $q " + words, text="none")[1:]) == expected
 
 
+def test_a_tag_only_selects_in_a_hybrid_search(client):
+    words = "YIELD_SCORE_AS t VSIM @v $q KNN 2 K 1 COMBINE LINEAR 0"
+    assert hybrid(client, words, "red @kind:{k0|k1}") == hybrid(client, words, "red @kind:{k*}") == hybrid(client, words)
+
+
 def test_hybrid_groups(client):
     assert hybrid(client, "VSIM @v $q KNN 2 K 1 LOAD 1 @kind GROUPBY 1 @kind REDUCE COUNT 0 AS c") == \
         [2, {"kind": "k0", "c": "3"}, {"kind": "k1", "c": "1"}]
@@ -86,6 +91,7 @@ def test_hybrid_groups(client):
     ("VSIM @v $other", "No such parameter"), ("VSIM @v abc", "blob size"), ("VSIM @v $q KNN 2 EF_RUNTIME 5", "argument K"),
     ("VSIM @v $q RANGE 2 RADIUS -1", "Invalid RADIUS"), ("VSIM @v $q COMBINE SUM", "Unknown COMBINE"),
     ("VSIM @v $q FILTER (a", "Syntax error at offset"), ("VSIM @v $q WITHCURSOR", "does not support WITHCURSOR"),
+    ("VSIM @v $q KNN 4 K 1 RERANK TRUE", "RERANK is not supported"),
     ("YIELD_SCORE_AS s VSIM @v $q YIELD_SCORE_AS s", "more than once")])
 def test_hybrid_errors(client, words, error):
     assert error in client.text("FT.HYBRID", "items", "SEARCH", "red", *words.split(), "PARAMS", 2, "q", vector(0))

@@ -62,6 +62,28 @@ def test_chinese_words_are_found_within_sentences(client):
     assert highlighted(client, "数据库") == "[数据库]测试很重要"
 
 
+CHINESE = ["女 纯棉 运动鞋 白色", "这本书介绍猫的常见疾病", "价格￥199包邮", "手机｜Nova｜新品", "ＡＢＣ公司２０２４", "上海的数据库",
+           "数据仓库", "好评❤️great😀", "维生素 Ａ", "运费 动物 鞋"]
+
+
+def test_chinese_queries_with_short_words_symbols_and_full_width(client):
+    fill(client, "LANGUAGE chinese SCHEMA t TEXT k TAG", *CHINESE)
+    expected = {"运动鞋女": [0], "白色女运动鞋": [0], "运动鞋": [0], "运动鞋男": [], "猫疾病": [1], "199": [2], "１９９": [2], "￥199": [2],
+                "nova": [3], '"手机 nova"': [3], "手机｜nova": [3], "手机 ｜ 新品": [3], "abc": [4], "ＡＢ*": [4], "2024": [4],
+                '"ａｂｃ公司"': [4], '"数据库"': [5], "%数据库%": [5, 6], "%数剧库%": [5], "%%上每的数剧库%%": [5], "%上每的数剧库%": [],
+                "%nove新品%": [3], "great": [7], "😀": [7], "维生素 Ａ": [8]}
+    assert {query: found(client, query) for query in expected} == expected
+    assert client.ask("FT.SEARCH", "i", "数据库", "NOCONTENT", "SCORER", "DISMAX") == [2, b"5", b"6"]
+    assert (highlighted(client, "abc"), highlighted(client, "199")) == ("[ＡＢＣ]公司２０２４", "价格￥[199]包邮")
+    client.ask("HSET", 20, "k", "ＡＢ")
+    assert (found(client, "@k:{ＡＢ}"), found(client, "@k:{ab}")) == ([20], [])
+
+
+def test_other_languages_keep_their_symbols_and_widths(client):
+    fill(client, "SCHEMA t TEXT", "€199", "ＡＢＣ")
+    assert [found(client, word) for word in ("199", "€199", "abc", "ａｂｃ")] == [[], [0], [], [1]]
+
+
 def test_curly_apostrophes_in_fuzzy_and_wildcard_terms(client):
     fill(client, "SCHEMA t TEXT", "O’Brien", "Brown")
     assert found(client, "%o’brian%", "DIALECT", 2) == found(client, "w'o’br?en'", "DIALECT", 2) == [0]

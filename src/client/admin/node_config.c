@@ -65,6 +65,7 @@ static enum execute_result begin_set(struct session *session, const struct slice
             return EXECUTE_TAKEN;
         }
         if ((slice_is_word(pairs[i], OPTION_JSON) || slice_is_word(pairs[i], OPTION_REDIS_COMPAT) ||
+             slice_is_word(pairs[i], OPTION_DIALECT) || slice_is_word(pairs[i], OPTION_SCORER) ||
              slice_is_word(pairs[i], OPTION_SAFE_EVICTION)) &&
             command_level_refuses_option(session->executor->replica, pairs[i], pairs[i + 1],
                                          refusal)) {

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/number.h"
+#include "command/search/catalog.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/value.h"
 
@@ -51,6 +52,10 @@ static const struct option_row rows[] = {
      LEVEL_MODULE_TYPES},
     {OPTION_REDIS_COMPAT, offsetof(struct cluster_options, redis_compat), 0, 0, redis_compat_names,
      LEVEL_REDIS_COMPAT},
+    {OPTION_DIALECT, offsetof(struct cluster_options, search_dialect), 1, QUERY_DIALECT_MAX, NULL,
+     LEVEL_LATER_SEARCH},
+    {OPTION_SCORER, offsetof(struct cluster_options, search_scorer), 0, 0, catalog_scorer_names,
+     LEVEL_LATER_SEARCH},
     {OPTION_SAFE_EVICTION, offsetof(struct cluster_options, evicts_at_safe_limit), 0, 0, no_yes,
      LEVEL_EVICTION_OPTION},
     {OPTION_INHERITS_EVICTION, offsetof(struct cluster_options, inherits_eviction), 0, 0, no_yes,
@@ -113,7 +118,7 @@ static bool take_value(const struct option_row *row, struct slice text, struct c
     }
     char *field = (char *)out + row->offset;
     for (uint32_t i = 0; row->words != NULL && row->words[i] != NULL; i++) {
-        if (slice_is_word(text, row->words[i])) {
+        if (slice_is_same_word(text, slice_of_string(row->words[i]))) {
             memcpy(field, &i, sizeof(i));
             return true;
         }
@@ -157,6 +162,13 @@ static bool read_option(struct keyspace *keyspace, const struct option_row *row,
     return item != NULL;
 }
 
+void cluster_options_read_search(struct keyspace *keyspace, struct cluster_options *out)
+{
+    out->offers_search_defaults = keyspace_level(keyspace) >= LEVEL_LATER_SEARCH;
+    out->search_dialect = catalog_default_dialect(keyspace);
+    out->search_scorer = catalog_default_scorer(keyspace);
+}
+
 void cluster_options_read(struct keyspace *keyspace, struct cluster_options *out)
 {
     *out = (struct cluster_options){.limits = container_limits_default,
@@ -170,6 +182,7 @@ void cluster_options_read(struct keyspace *keyspace, struct cluster_options *out
                 rows[i].offset == offsetof(struct cluster_options, evicts_at_safe_limit);
         }
     }
+    cluster_options_read_search(keyspace, out);
     (void)read_option(keyspace, &pause_row, out);
     (void)read_option(keyspace, &password_row, out);
     (void)read_option(keyspace, &certificate_row, out);
@@ -218,7 +231,18 @@ void cluster_options_keep(struct keyspace *keyspace, struct slice name, struct s
 {
     const struct option_row *row = find_row(name);
     ASSERT(row != NULL);
-    if (!only_new || find_item(keyspace, row) == NULL) {
+    struct cluster_options options;
+    if (row->offset == offsetof(struct cluster_options, search_dialect)) {
+        if (take_value(row, value, &options) &&
+            (!only_new || catalog_default_dialect(keyspace) == 1)) {
+            catalog_set_default_dialect(keyspace, (uint8_t)options.search_dialect);
+        }
+    } else if (row->offset == offsetof(struct cluster_options, search_scorer)) {
+        if (take_value(row, value, &options) &&
+            (!only_new || catalog_default_scorer(keyspace) == 0)) {
+            catalog_set_default_scorer(keyspace, (uint8_t)options.search_scorer);
+        }
+    } else if (!only_new || find_item(keyspace, row) == NULL) {
         char key[KEY_BYTES_MAX];
         struct value kept = value_of_text(value);
         keyspace_set_option(keyspace, key_of(row, key), &kept);
@@ -270,6 +294,18 @@ void cluster_options_change_add_access(struct cluster_options_change *change,
                                slice_of_string(hash[0] == '\0' ? NOT_REQUIRED : hash));
     cluster_options_change_add(change, slice_of_string(certificate_row.name),
                                slice_of_string(rules->needs_certificate ? "yes" : NOT_REQUIRED));
+}
+
+void cluster_options_change_add_search(struct cluster_options_change *change, uint32_t dialect,
+                                       uint32_t scorer)
+{
+    if (dialect > 1) {
+        add_number(change, OPTION_DIALECT, dialect);
+    }
+    if (scorer != 0) {
+        cluster_options_change_add(change, SLICE_LITERAL(OPTION_SCORER),
+                                   slice_of_string(catalog_scorer_names[scorer]));
+    }
 }
 
 void cluster_options_change_add_limits(struct cluster_options_change *change,

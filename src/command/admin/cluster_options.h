@@ -20,6 +20,8 @@
 #define OPTION_MAXDATA "maxdata"
 #define OPTION_JSON "json-and-search"
 #define OPTION_REDIS_COMPAT "redis-compat"
+#define OPTION_DIALECT "search-default-dialect"
+#define OPTION_SCORER "search-default-scorer"
 #define OPTION_SAFE_EVICTION "evict-at-safe-limit"
 
 /* Rows that only an upgrade writes (replica/settings/shared_options.h). Their value is "yes". */
@@ -39,6 +41,9 @@ struct cluster_options {
     uint32_t evicts_at_safe_limit; /* these three are 0 or 1 */
     uint32_t inherits_eviction;
     uint32_t inherits_users;
+    bool offers_search_defaults; /* CONFIG SET can change the next two at this feature level */
+    int64_t search_dialect;
+    uint32_t search_scorer;  /* a position in catalog_scorer_names */
     int64_t paused_until_ms; /* expiry, by the log's clock */
     struct access_rules
         access; /* the nodes keep it up to date themselves: replica/settings/access.h */
@@ -46,6 +51,9 @@ struct cluster_options {
 
 /* Those of a keyspace. */
 void cluster_options_read(struct keyspace *keyspace, struct cluster_options *out);
+
+/* Reads only the defaults of search. They are in the catalog, where FT.CONFIG changes them too. */
+void cluster_options_read_search(struct keyspace *keyspace, struct cluster_options *out);
 
 /* The value of evict-at-safe-limit. refuses: the node's own configuration says no. */
 bool cluster_options_evict_at_safe_limit(const struct cluster_options *options, bool refuses);
@@ -92,6 +100,9 @@ void cluster_options_change_add_memory(struct cluster_options_change *change, ui
 /* Adds the demands on clients. A password whose hash is not known counts as none. */
 void cluster_options_change_add_access(struct cluster_options_change *change,
                                        const struct access_rules *rules);
+/* Adds the defaults of search that differ from those of a new cluster. */
+void cluster_options_change_add_search(struct cluster_options_change *change, uint32_t dialect,
+                                       uint32_t scorer);
 /* Adds the limits and budgets that differ from their defaults and exist at a feature level. */
 void cluster_options_change_add_limits(struct cluster_options_change *change,
                                        const struct container_limits *limits,

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/level.h"
+#include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/value.h"
 #include "wire/shard/shard_catalog.h"
@@ -30,7 +31,7 @@ enum row_kind {
     ROW_CHANGE = 'f', /* for catalog_take_change */
     /* From LEVEL_SEARCH_TEXT on. */
     ROW_SYNONYMS = 'y', /* of the index with this name */
-    ROW_DIALECT = 'd',  /* a u8 */
+    ROW_DEFAULTS = 'd', /* a u8 with the dialect, and one with the scorer unless that is 0 */
 };
 
 #define NO_NAME SLICE_LITERAL("")
@@ -210,8 +211,18 @@ struct slice catalog_find_synonyms(struct keyspace *keyspace, struct slice index
 
 uint32_t catalog_default_dialect(struct keyspace *keyspace)
 {
-    const struct slice row = read_row(keyspace, ROW_DIALECT, NO_NAME);
+    const struct slice row = read_row(keyspace, ROW_DEFAULTS, NO_NAME);
     return row.size == 0 ? 1 : row.bytes[0];
+}
+
+const char *const catalog_scorer_names[] = {
+    "auto", "TFIDF", "TFIDF.DOCNORM", "BM25", "BM25STD", "DISMAX", "DOCSCORE", "HAMMING", NULL};
+
+uint8_t catalog_default_scorer(struct keyspace *keyspace)
+{
+    const size_t count = sizeof(catalog_scorer_names) / sizeof(catalog_scorer_names[0]) - 1;
+    const struct slice row = read_row(keyspace, ROW_DEFAULTS, NO_NAME);
+    return row.size < 2 || row.bytes[1] >= count ? 0 : row.bytes[1];
 }
 
 static struct slice find_query_synonyms(void *context, struct slice index)
@@ -222,11 +233,15 @@ static struct slice find_query_synonyms(void *context, struct slice index)
 
 struct query_host catalog_query_host(struct keyspace **keyspace, struct search_work *work)
 {
-    return (struct query_host){.work = work,
-                               .dialect =
-                                   *keyspace == NULL ? 0 : catalog_default_dialect(*keyspace),
-                               .find_synonyms = find_query_synonyms,
-                               .context = keyspace};
+    struct query_host host = {
+        .work = work, .find_synonyms = find_query_synonyms, .context = keyspace};
+    if (*keyspace != NULL) {
+        const uint8_t scorer = catalog_default_scorer(*keyspace);
+        host.dialect = catalog_default_dialect(*keyspace);
+        host.scorer = slice_of_string(scorer == 0 ? "" : catalog_scorer_names[scorer]);
+        host.follows_redis_8 = keyspace_redis_compat(*keyspace) >= REDIS_COMPAT_8;
+    }
+    return host;
 }
 
 uint32_t catalog_count_indexes(struct keyspace *keyspace)
@@ -286,9 +301,20 @@ void catalog_set_synonyms(struct keyspace *keyspace, struct slice index, struct 
     write_row(keyspace, ROW_SYNONYMS, index, synonyms);
 }
 
+static void write_defaults(struct keyspace *keyspace, uint8_t dialect, uint8_t scorer)
+{
+    const uint8_t row[] = {dialect, scorer};
+    write_row(keyspace, ROW_DEFAULTS, NO_NAME, slice_of(row, scorer == 0 ? 1 : 2));
+}
+
 void catalog_set_default_dialect(struct keyspace *keyspace, uint8_t dialect)
 {
-    write_row(keyspace, ROW_DIALECT, NO_NAME, slice_of(&dialect, 1));
+    write_defaults(keyspace, dialect, catalog_default_scorer(keyspace));
+}
+
+void catalog_set_default_scorer(struct keyspace *keyspace, uint8_t scorer)
+{
+    write_defaults(keyspace, (uint8_t)catalog_default_dialect(keyspace), scorer);
 }
 
 static void delete_index(struct keyspace *keyspace, struct slice name)
@@ -428,7 +454,7 @@ void catalog_lend_all(struct keyspace *keyspace, struct keyspace *scratch)
     }
     lend_row(keyspace, ROW_INDEXES, NO_NAME, scratch);
     lend_row(keyspace, ROW_ALIASES, NO_NAME, scratch);
-    lend_row(keyspace, ROW_DIALECT, NO_NAME, scratch);
+    lend_row(keyspace, ROW_DEFAULTS, NO_NAME, scratch);
 }
 
 void catalog_put_index(struct keyspace *keyspace, struct slice name, struct buf *out)
@@ -436,7 +462,7 @@ void catalog_put_index(struct keyspace *keyspace, struct slice name, struct buf 
     bytes_put_slice(out, name);
     bytes_put_slice(out, read_row(keyspace, ROW_INDEX, name));
     bytes_put_slice(out, read_row(keyspace, ROW_SYNONYMS, name));
-    bytes_put_slice(out, read_row(keyspace, ROW_DIALECT, NO_NAME));
+    bytes_put_slice(out, read_row(keyspace, ROW_DEFAULTS, NO_NAME));
 }
 
 struct slice catalog_try_index(struct keyspace *keyspace, struct slice bytes)
@@ -448,7 +474,7 @@ struct slice catalog_try_index(struct keyspace *keyspace, struct slice bytes)
         return TRIED_NAME;
     }
     set_row(keyspace, ROW_SYNONYMS, name, bytes_get_slice(&reader));
-    set_row(keyspace, ROW_DIALECT, NO_NAME, bytes_get_slice(&reader));
+    set_row(keyspace, ROW_DEFAULTS, NO_NAME, bytes_get_slice(&reader));
     if (slice_equals(row, read_row(keyspace, ROW_INDEX, name))) {
         return name;
     }
@@ -497,8 +523,8 @@ bool catalog_row_is_shared(struct slice key)
 
 uint32_t catalog_row_level(struct slice key)
 {
-    return is_row(key, ROW_SYNONYMS) || is_row(key, ROW_DIALECT) ? LEVEL_SEARCH_TEXT
-                                                                 : LEVEL_MODULE_TYPES;
+    return is_row(key, ROW_SYNONYMS) || is_row(key, ROW_DEFAULTS) ? LEVEL_SEARCH_TEXT
+                                                                  : LEVEL_MODULE_TYPES;
 }
 
 bool catalog_row_is_local(struct slice key)

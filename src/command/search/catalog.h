@@ -51,6 +51,12 @@ struct slice catalog_find_synonyms(struct keyspace *keyspace, struct slice index
 /* The dialect of queries without DIALECT. */
 uint32_t catalog_default_dialect(struct keyspace *keyspace);
 
+/* The values of search-default-scorer, and then NULL. Their positions are stored. The first one
+ * leaves the choice to redis-compat. */
+extern const char *const catalog_scorer_names[];
+/* A position in that list. */
+uint8_t catalog_default_scorer(struct keyspace *keyspace);
+
 /* For queries that use the catalog of *keyspace, which may change during a pause or be NULL. */
 struct query_host catalog_query_host(struct keyspace **keyspace, struct search_work *work);
 
@@ -69,6 +75,7 @@ void catalog_remove(struct keyspace *keyspace, struct slice name);
 
 void catalog_set_synonyms(struct keyspace *keyspace, struct slice index, struct slice synonyms);
 void catalog_set_default_dialect(struct keyspace *keyspace, uint8_t dialect);
+void catalog_set_default_scorer(struct keyspace *keyspace, uint8_t scorer);
 
 /* Adds an alias of an existing index, or moves it there. */
 void catalog_set_alias(struct keyspace *keyspace, struct slice alias, struct slice index);
@@ -88,7 +95,8 @@ void catalog_lend(struct keyspace *keyspace, struct slice name, struct keyspace 
 void catalog_lend_all(struct keyspace *keyspace, struct keyspace *scratch);
 
 /* Appends all that a query needs of the index with this name, which must exist. Log entries have
- * these bytes: a slice each with the name, and with the rows of the index, synonyms and dialect. */
+ * these bytes: a slice each with the name, and with the rows of the index, synonyms and defaults.
+ */
 void catalog_put_index(struct keyspace *keyspace, struct slice name, struct buf *out);
 /* Defines such an index, in a trial that will be undone. Returns the name to query. That is a
  * private one if the index differs from the present one, whose contents thus stay. */

@@ -1,6 +1,7 @@
 /* document_filter.c -- see document_filter.h. */
 #include "command/search/document_filter.h"
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "command/search/document_load.h"
 #include "command/search/document_path.h"
@@ -27,6 +28,9 @@ struct document_filter *document_filter_create(const struct schema *schema,
     struct expression *expression = expression_parse(schema->filter, error);
     if (expression == NULL) {
         return NULL;
+    }
+    if (schema->level >= LEVEL_LATER_SEARCH) {
+        expression_allow_unknown(expression);
     }
     const struct text_list names = expression_properties(expression);
     struct document_filter *filter = mem_alloc_zeroed(1, sizeof(*filter));

@@ -14,7 +14,8 @@ struct document_filter *document_filter_create(const struct schema *schema,
 /* Accepts NULL. */
 void document_filter_destroy(struct document_filter *filter);
 
-/* False also if the expression fails, or is too expensive for this key. It never pauses. */
+/* False also if the expression has no value, or is too expensive for this key. Below
+ * LEVEL_LATER_SEARCH, the first operation that fails leaves it without a value. It never pauses. */
 bool document_filter_accepts(struct document_filter *filter, struct slice key,
                              const struct value *value, uint64_t *steps);
 

@@ -270,7 +270,13 @@ static bool add_vector(struct document_reader *reader, struct json_node array)
         if (!json_next(&elements, &element) || !json_is(element.value, JSON_NUMBERS)) {
             return fail(reader, "has an element that is not a number");
         }
-        vector_element_put(options->element, json_get_double(element.value), &reader->bytes);
+        const double number = json_get_double(element.value);
+        if (!vector_element_fits(options->element, number)) {
+            return fail(reader, options->element == VECTOR_INT8
+                                    ? "has an element that is not an integer from -128 to 127"
+                                    : "has an element that is not an integer from 0 to 255");
+        }
+        vector_element_put(options->element, number, &reader->bytes);
     }
     reader->steps += (uint64_t)options->dimension * VALUE_STEPS;
     return add_value(reader, (union field_value){.vector.size = vector_bytes(options)});

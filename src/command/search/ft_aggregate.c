@@ -201,9 +201,10 @@ static void begin_cursor(const struct aggregate_result *result, struct cursor *c
         words[0] = SLICE_LITERAL("FT.AGGREGATE");
         words[1] = parts->schema->name;
         memcpy(words + 2, parts->arguments.items, parts->arguments.count * sizeof(*words));
+        const uint8_t digit = (uint8_t)('0' + max_u32(parts->host.dialect, 1));
         if (request->options.dialect == 0) { /* the default may change before the last page */
             words[count++] = SLICE_LITERAL("DIALECT");
-            words[count++] = parts->host.dialect < 2 ? SLICE_LITERAL("1") : SLICE_LITERAL("2");
+            words[count++] = slice_of(&digit, 1);
         }
         batch_put_command(&cursor->command, 0, words, count);
         mem_free(words);

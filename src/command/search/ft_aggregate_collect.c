@@ -333,7 +333,7 @@ static bool open_collector(struct collector *collector, struct search_run *run,
                            .plan = plan,
                            .part = part,
                            .row = mem_alloc_zeroed(plan->sources_count, sizeof(struct datum)),
-                           .dialect = aggregation->request.options.dialect};
+                           .dialect = query_dialect(&aggregation->request.options, &run->host)};
     bool is_good = true;
     for (uint32_t i = 0; is_good && i < plan->sources_count; i++) {
         const struct plan_source *source = &plan->sources[i];
@@ -356,7 +356,7 @@ static bool collect(struct collector *collector, struct buf *part)
     struct search_run *run = collector->run;
     const struct aggregation *aggregation = collector->aggregation;
     struct index_search search = {.query = &aggregation->query,
-                                  .scorer = aggregation->request.options.scorer,
+                                  .scorer = aggregation->query.scorer,
                                   .has_scores = aggregation->request.has_scores,
                                   .first_key = run->brief.first_key,
                                   .limit = UINT64_MAX};

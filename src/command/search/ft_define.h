@@ -30,8 +30,14 @@ static inline bool ft_is_drop(const struct command *command)
 /* Whether a command may be FT.CREATE with SKIPINITIALSCAN. */
 bool ft_may_skip_scan(const struct command *command, const struct slice *arguments, uint32_t count);
 
-/* The name of an option of FT.CREATE or FT.ALTER that needs LEVEL_SEARCH_TEXT, or no bytes. */
-struct slice ft_find_text_feature(const struct command *command, const struct slice *arguments,
+struct ft_feature {
+    const char *name; /* NULL: there is none */
+    uint32_t level;
+};
+
+/* The latest option of FT.CREATE, FT.ALTER or FT.CONFIG SET that needs a higher feature level than
+ * its command. */
+struct ft_feature ft_find_feature(const struct command *command, const struct slice *arguments,
                                   uint32_t count);
 
 /* Whether a command is FT.DROPINDEX with DD, or FT.DROP without KEEPDOCS. */

@@ -33,6 +33,7 @@ static bool prepare(struct hybrid *hybrid, struct text_list arguments, const str
                               &hybrid->request, &aggregation->request, host)) {
         return false;
     }
+    aggregation->query.follows_redis_8 = host->follows_redis_8;
     aggregation->query.distance_names =
         (struct text_list){hybrid->request.names, hybrid->request.names_count};
     return plan_build(&aggregation->plan, input, host->work, error);

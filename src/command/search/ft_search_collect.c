@@ -133,10 +133,10 @@ static bool plan(struct collection *collection)
     const struct ft_search_options *options = &collection->options;
     const struct slice payload_field =
         schema_option_field(collection->run->schema, DOCUMENT_PAYLOAD);
-    collection->scores_payloads = slice_is_word(options->query.scorer, "hamming");
+    collection->scores_payloads = slice_is_word(collection->query.scorer, "hamming");
     collection->search = (struct index_search){
         .query = &collection->query,
-        .scorer = collection->scores_payloads ? slice_of(NULL, 0) : options->query.scorer,
+        .scorer = collection->scores_payloads ? slice_of(NULL, 0) : collection->query.scorer,
         .has_scores = options->has_scores,
         .has_in_keys = options->has_in_keys,
         .in_keys = options->in_keys,
@@ -406,6 +406,7 @@ bool ft_search_collect(struct search_run *run, struct buf *part)
     if (!ft_search_parse(run->arguments, &collection.options, run->error)) {
         return false;
     }
+    collection.options.query.dialect = query_dialect(&collection.options.query, &run->host);
     search_run_set_timeout(run, collection.options.query.timeout_ms);
     bool is_done = query_parse(run->schema, &collection.options.query, &run->host,
                                &collection.query, run->error);

@@ -110,17 +110,27 @@ void live_index_note_removal(struct live_index *index, const struct item *item)
     }
 }
 
+static bool has_byte(struct slice text, int byte)
+{
+    return text.size > 0 && memchr(text.bytes, byte, text.size) != NULL;
+}
+
 void live_index_note_level(struct live_index *index, uint32_t level)
 {
     struct schema *schema = index->schema;
-    if (schema != NULL) {
-        const struct slice text = buf_slice(&index->definition);
-        const bool may_have_filter = schema->is_json && memchr(text.bytes, '?', text.size) != NULL;
-        index->is_stale |=
-            may_have_filter && schema->level < LEVEL_EXACT_JSON && level >= LEVEL_EXACT_JSON;
-        schema->level = level;
-    } else {
+    if (schema == NULL) {
         index->is_stale = true; /* shard 0 may have defined it with a path that needs this level */
+        return;
+    }
+    const uint32_t former = schema->level;
+    schema->level = level;
+    if (former < LEVEL_EXACT_JSON && level >= LEVEL_EXACT_JSON) {
+        index->is_stale |= schema->is_json && has_byte(buf_slice(&index->definition), '?');
+    }
+    if (former < LEVEL_LATER_SEARCH && level >= LEVEL_LATER_SEARCH) {
+        /* A false && differs from a failed one only as the operand of another operation. */
+        index->is_stale |= schema_folds_width(schema) || has_byte(schema->filter, '|') ||
+                           (has_byte(schema->filter, '&') && has_byte(schema->filter, '('));
     }
 }
 

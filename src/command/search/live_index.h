@@ -123,7 +123,7 @@ void live_index_note_key(struct live_index *index, struct slice key, const struc
 void live_index_note_removal(struct live_index *index, const struct item *item);
 void live_index_note_hidden(struct live_index *index);
 
-/* The index becomes stale if its JSON paths may select other values at this feature level. */
+/* The index becomes stale if it may have other documents, values or words at this feature level. */
 void live_index_note_level(struct live_index *index, uint32_t level);
 
 /* ---- For key_walk.h ---- */

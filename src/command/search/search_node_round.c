@@ -162,6 +162,16 @@ static bool take_trailers(struct search_parts *parts, struct slice *bodies, uint
     return true;
 }
 
+/* The scorer decides whether a shard answers the first round with statistics. */
+static bool have_different_scorers(struct text_list parts)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < parts.count; i++) {
+        count += search_part_kind(parts.items[i]) == PART_STATISTICS;
+    }
+    return count > 0 && count < parts.count;
+}
+
 bool search_job_finish(struct search_job *job, const struct search_parts *given)
 {
     struct slice bodies[LIMIT_SHARDS];
@@ -174,7 +184,10 @@ bool search_job_finish(struct search_job *job, const struct search_parts *given)
     job->inquiry.asks_again = false;
     if (parts.parts.count > LIMIT_SHARDS || !search_inquiry_brief(&job->inquiry, &parts.brief) ||
         (job->inquiry.has_briefs && !take_trailers(&parts, bodies, marks))) {
-        return search_refuse_part(parts.error);
+        return job->inquiry.has_briefs && have_different_scorers(given->parts)
+                   ? search_fail(parts.error, "TRYAGAIN a change of search-default-scorer or "
+                                              "redis-compat has not reached all shards yet")
+                   : search_refuse_part(parts.error);
     }
     return job->form->finish(&parts);
 }

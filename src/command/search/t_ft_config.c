@@ -7,11 +7,12 @@
 
 static const struct option {
     const char *name;
-    const char *value; /* NULL: the default dialect, which is the only one that can change */
+    const char *value; /* NULL: it can change */
     const char *description;
 } options[] = {
     {"CURSOR_MAX_IDLE", "300000", "The milliseconds for which an unused cursor is kept"},
     {"DEFAULT_DIALECT", NULL, "The dialect of queries without DIALECT"},
+    {"DEFAULT_SCORER", NULL, "The scorer of queries without SCORER"},
     {"MAXAGGREGATERESULTS", UNLIMITED, "The most rows that FT.AGGREGATE returns"},
     {"MAXEXPANSIONS", UNLIMITED, "Another name of MAXPREFIXEXPANSIONS"},
     {"MAXPREFIXEXPANSIONS", UNLIMITED, "The most words that a prefix or pattern matches"},
@@ -26,12 +27,26 @@ static const struct option {
 
 enum { OPTIONS = sizeof(options) / sizeof(options[0]) };
 
-static bool is_named(const struct option *option, struct slice name)
+static bool is_scorer(const struct option *option)
 {
-    return slice_is_same_word(name, slice_of_string(option->name));
+    return strcmp(option->name, "DEFAULT_SCORER") == 0;
 }
 
-static void reply_option(const struct command_context *context, const struct option *option)
+static bool is_later(const struct command_context *context)
+{
+    return keyspace_level(context->keyspace) >= LEVEL_LATER_SEARCH;
+}
+
+static bool is_named(const struct command_context *context, const struct option *option,
+                     bool takes_star)
+{
+    const struct slice name = context->arguments[2];
+    return (is_later(context) || !is_scorer(option)) &&
+           ((takes_star && slice_is_word(name, "*")) ||
+            slice_is_same_word(name, slice_of_string(option->name)));
+}
+
+static void reply_option(struct command_context *context, const struct option *option)
 {
     struct reply *reply = context->reply;
     const bool describes = context->command->id == COMMAND_FT_CONFIG_HELP;
@@ -47,7 +62,10 @@ static void reply_option(const struct command_context *context, const struct opt
         reply_status(reply, option->description);
         reply_status(reply, "Value");
     }
-    if (option->value == NULL) {
+    if (is_scorer(option)) {
+        const struct query_host host = catalog_query_host(&context->keyspace, NULL);
+        reply_bulk(reply, query_default_scorer(&host));
+    } else if (option->value == NULL) {
         reply_bulk_integer(reply, catalog_default_dialect(context->keyspace));
     } else {
         reply_bulk_string(reply, option->value);
@@ -56,11 +74,10 @@ static void reply_option(const struct command_context *context, const struct opt
 
 void handle_ft_config_get(struct command_context *context)
 {
-    const struct slice name = context->arguments[2];
     const size_t begin = reply_deferred_begin(context->reply);
     uint64_t count = 0;
     for (const struct option *option = options; option < options + OPTIONS; option++) {
-        if (slice_is_word(name, "*") || is_named(option, name)) {
+        if (is_named(context, option, true)) {
             reply_option(context, option);
             count++;
         }
@@ -74,29 +91,46 @@ void handle_ft_config_help(struct command_context *context)
     (context->arguments_count == 2 ? handle_help : handle_ft_config_get)(context);
 }
 
-/* Later dialects also change how documents are loaded, which follows only a query's own option. */
 static void set_dialect(struct command_context *context, struct slice value)
 {
-    if (slice_is_word(value, "1") || slice_is_word(value, "2")) {
+    const int most = is_later(context) ? QUERY_DIALECT_MAX : 2;
+    if (value.size == 1 && value.bytes[0] >= '1' && value.bytes[0] <= '0' + most) {
         catalog_set_default_dialect(context->keyspace, (uint8_t)(value.bytes[0] - '0'));
         reply_ok(context->reply);
+    } else if (is_later(context)) {
+        reply_error(context->reply, "ERR DEFAULT_DIALECT can be 1, 2, 3 or 4");
     } else {
         reply_error(context->reply, "ERR DEFAULT_DIALECT can be 1 or 2. For a later dialect, pass "
                                     "DIALECT with each query");
     }
 }
 
+static void set_scorer(struct command_context *context, struct slice value)
+{
+    for (uint8_t i = 0; catalog_scorer_names[i] != NULL; i++) {
+        if (slice_is_same_word(value, slice_of_string(catalog_scorer_names[i]))) {
+            catalog_set_default_scorer(context->keyspace, i);
+            reply_ok(context->reply);
+            return;
+        }
+    }
+    reply_error(context->reply, "ERR DEFAULT_SCORER can be TFIDF, TFIDF.DOCNORM, BM25, BM25STD, "
+                                "DISMAX, DOCSCORE, HAMMING, or auto to follow redis-compat");
+}
+
 void handle_ft_config_set(struct command_context *context)
 {
     const struct slice value = context->arguments[3];
     const struct option *option = options;
-    while (option < options + OPTIONS && !is_named(option, context->arguments[2])) {
+    while (option < options + OPTIONS && !is_named(context, option, false)) {
         option++;
     }
     if (option == options + OPTIONS) {
         command_refuse_argument(
             context->reply, "Invalid option `%.*s`: FT.CONFIG GET * lists those that Quorum has",
             context->arguments[2]);
+    } else if (is_scorer(option)) {
+        set_scorer(context, value);
     } else if (option->value == NULL) {
         set_dialect(context, value);
     } else if (slice_is_word(value, option->value) ||

@@ -3,6 +3,7 @@
 
 #include "command/command_handlers.h"
 #include "command/command_modules.h"
+#include "command/command_support.h"
 #include "command/meter.h"
 #include "command/search/catalog.h"
 #include "command/search/document_reader.h"
@@ -32,20 +33,39 @@ bool ft_may_skip_scan(const struct command *command, const struct slice *argumen
     return false;
 }
 
-struct slice ft_find_text_feature(const struct command *command, const struct slice *arguments,
+struct ft_feature ft_find_feature(const struct command *command, const struct slice *arguments,
                                   uint32_t count)
 {
+    /* Two arguments that follow each other. NULL stands for any. The highest levels come first. */
+    static const struct {
+        bool is_option;
+        const char *first;
+        const char *second;
+        struct ft_feature feature;
+    } pairs[] = {
+        {true, "default_scorer", NULL, {"DEFAULT_SCORER", LEVEL_LATER_SEARCH}},
+        {true, "default_dialect", "3", {"DEFAULT_DIALECT 3", LEVEL_LATER_SEARCH}},
+        {true, "default_dialect", "4", {"DEFAULT_DIALECT 4", LEVEL_LATER_SEARCH}},
+        {false, "vector", "svs-vamana", {"SVS-VAMANA", LEVEL_LATER_SEARCH}},
+        {false, "type", "int8", {"INT8", LEVEL_LATER_SEARCH}},
+        {false, "type", "uint8", {"UINT8", LEVEL_LATER_SEARCH}},
+        {false, "language", "chinese", {"LANGUAGE chinese", LEVEL_SEARCH_TEXT}},
+        {false, "phonetic", "dm:en", {"PHONETIC", LEVEL_SEARCH_TEXT}},
+        {false, "phonetic", "dm:es", {"PHONETIC", LEVEL_SEARCH_TEXT}},
+        {false, "phonetic", "dm:fr", {"PHONETIC", LEVEL_SEARCH_TEXT}},
+        {false, "phonetic", "dm:pt", {"PHONETIC", LEVEL_SEARCH_TEXT}},
+    };
     const bool defines = command->id == COMMAND_FT_CREATE || command->id == COMMAND_FT_ALTER;
-    for (uint32_t i = 3; defines && i < count; i++) {
-        if ((slice_is_word(arguments[i - 1], "language") &&
-             slice_is_word(arguments[i], "chinese")) ||
-            (slice_is_word(arguments[i - 1], "phonetic") && arguments[i].size > 2 &&
-             arguments[i].bytes[2] == ':')) {
-            return arguments[i].bytes[2] == ':' ? SLICE_LITERAL("PHONETIC")
-                                                : SLICE_LITERAL("LANGUAGE chinese");
+    const bool sets = command->id == COMMAND_FT_CONFIG_SET;
+    for (size_t k = 0; (defines || sets) && k < sizeof(pairs) / sizeof(pairs[0]); k++) {
+        for (uint32_t i = 3; pairs[k].is_option == sets && i < count; i++) {
+            if (slice_is_word(arguments[i - 1], pairs[k].first) &&
+                (pairs[k].second == NULL || slice_is_word(arguments[i], pairs[k].second))) {
+                return pairs[k].feature;
+            }
         }
     }
-    return slice_of(NULL, 0);
+    return (struct ft_feature){0};
 }
 
 /* ---- Schemas ---- */
@@ -134,11 +154,6 @@ static void store_schema(struct command_context *context, struct schema *schema,
 
 /* ---- Indexes ---- */
 
-static bool is_basic(const struct command_context *context)
-{
-    return keyspace_level(context->keyspace) < LEVEL_SEARCH_TEXT;
-}
-
 static bool check_new_name(struct command_context *context, struct slice name, bool is_alias)
 {
     const uint32_t count = is_alias ? catalog_count_aliases(context->keyspace)
@@ -174,8 +189,7 @@ void handle_ft_create(struct command_context *context)
                                         : "Index already exists as an alias: remove it with "
                                           "FT.ALIASDEL, or choose another name");
     } else if (check_new_name(context, name, false) && pay_for_words(context, words)) {
-        store_schema(context,
-                     (is_basic(context) ? schema_parse_basic : schema_parse)(words, &error),
+        store_schema(context, schema_parse_at(words, keyspace_level(context->keyspace), &error),
                      &error);
     }
 }
@@ -209,7 +223,7 @@ void handle_ft_alter(struct command_context *context)
     }
     struct schema *former = ft_open_schema(context, entry.schema, false);
     if (former != NULL && pay_for_words(context, arguments.rest)) {
-        former->is_basic = is_basic(context);
+        former->grammar = keyspace_level(context->keyspace);
         store_schema(context, schema_extend(former, arguments.rest, &error), &error);
     }
     schema_destroy(former);
@@ -297,6 +311,35 @@ void handle_ft_aliasdel(struct command_context *context)
                        (uint64_t)catalog_count_aliases(context->keyspace) * METER_LOOKUP_STEPS);
         catalog_remove_alias(context->keyspace, alias);
         reply_ok(context->reply);
+    }
+}
+
+struct alias_list {
+    struct reply *reply;
+    uint64_t count;
+};
+
+static void list_alias(void *context, struct slice alias)
+{
+    struct alias_list *list = context;
+    reply_bulk(list->reply, alias);
+    list->count++;
+}
+
+void handle_ft_aliaslist(struct command_context *context)
+{
+    const struct slice name = context->arguments[1];
+    struct catalog_entry entry;
+    if (!catalog_find(context->keyspace, name, &entry) || !slice_equals(entry.name, name)) {
+        command_refuse_argument(context->reply, "SEARCH_INDEX_NOT_FOUND Index not found: %.*s",
+                                name);
+    } else if (may_read_index(context, &entry) &&
+               command_spend(context, (uint64_t)catalog_count_aliases(context->keyspace) *
+                                          METER_LOOKUP_STEPS)) {
+        struct alias_list list = {context->reply, 0};
+        const size_t begin = reply_deferred_begin(context->reply);
+        catalog_visit_aliases(context->keyspace, name, list_alias, &list);
+        reply_deferred_set(context->reply, begin, list.count);
     }
 }
 

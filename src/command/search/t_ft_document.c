@@ -111,6 +111,9 @@ static bool meets_condition(struct command_context *context, const struct schema
     struct search_error error = {""};
     struct schema filtered = *schema;
     filtered.filter = condition;
+    /* At all earlier feature levels, the condition was compiled without one. */
+    filtered.level =
+        keyspace_level(context->keyspace) < LEVEL_LATER_SEARCH ? 0 : LEVEL_LATER_SEARCH;
     struct document_filter *filter = document_filter_create(&filtered, &error);
     if (filter == NULL) {
         reply_error(context->reply, error.text);

@@ -67,6 +67,7 @@ void handle_ft_explain(struct command_context *context)
         schema_destroy(schema);
         return;
     }
+    schema->level = keyspace_level(context->keyspace);
     struct search_error error = {""};
     struct buf text = {0};
     struct pause_scope scope = meter_pause_scope(context->meter);

@@ -347,6 +347,7 @@ static struct search_job *begin_merge(const struct command_context *context,
         schema_destroy(schema);
         return NULL;
     }
+    schema->level = keyspace_level(context->keyspace);
     job->schema = schema;
     search_job_take_inquiry(job, inquiry);
     search_job_begin_finish(job, context->reply);

@@ -33,6 +33,12 @@ COMMAND(FT_ALIASDEL, "ft.aliasdel", WRITE, handle_ft_aliasdel, 2, 0, 0, 0, WR | 
         .categories = "search",
         .syntax = "alias",
         .summary = "Removes an alias of an index.")
+COMMAND(FT_ALIASLIST, "ft.aliaslist", READ, handle_ft_aliaslist, 2, 0, 0, 0, RD,
+        .level = LEVEL_LATER_SEARCH, .across = ACROSS_FIRST_SHARD,
+        .since = "8.10.0", .group = "search", .complexity = "O(N), N being all aliases.",
+        .categories = "search",
+        .syntax = "index",
+        .summary = "Lists the aliases of an index.")
 COMMAND(FT_ALIASUPDATE, "ft.aliasupdate", WRITE, handle_ft_aliasupdate, 3, 0, 0, 0, WR | NOSCRIPT,
         .level = LEVEL_MODULE_TYPES, .across = ACROSS_DEFINITION,
         .since = "1.0.0", .group = "search", .complexity = "O(1)",
@@ -69,7 +75,7 @@ SUBCOMMAND(FT_CONFIG_SET, "ft.config", "set", WRITE, handle_ft_config_set, 4, 0,
         .since = "1.0.0", .group = "search", .complexity = "O(1)",
         .categories = "search,dangerous",
         .syntax = "option value",
-        .summary = "Sets DEFAULT_DIALECT for the cluster. Other options accept only their value.")
+        .summary = "Sets DEFAULT_DIALECT or DEFAULT_SCORER for the cluster.")
 COMMAND(FT_CREATE, "ft.create", WRITE, handle_ft_create, -2, 0, 0, 0, WR | OOM | NOSCRIPT,
         .level = LEVEL_MODULE_TYPES, .across = ACROSS_DEFINITION,
         .since = "1.0.0", .group = "search",

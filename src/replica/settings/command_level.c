@@ -132,13 +132,16 @@ bool command_level_refuses_index(const struct replica *replica, const struct com
                                  const struct slice *arguments, uint32_t count,
                                  char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
 {
-    const struct slice feature = ft_find_text_feature(command, arguments, count);
-    if (feature.size > 0 && keyspace_level(replica->keyspace) < LEVEL_SEARCH_TEXT &&
+    const struct ft_feature feature = ft_find_feature(command, arguments, count);
+    if (feature.name == NULL) {
+        return false;
+    }
+    if (keyspace_level(replica->keyspace) < feature.level &&
         shards_state(replica)->number != SHARD_FIRST) {
-        put_old_shard(feature, LEVEL_SEARCH_TEXT, refusal);
+        put_old_shard(slice_of_string(feature.name), feature.level, refusal);
         return true;
     }
-    return feature.size > 0 && refuses_for_shards(replica, feature, LEVEL_SEARCH_TEXT, refusal);
+    return refuses_for_shards(replica, slice_of_string(feature.name), feature.level, refusal);
 }
 
 bool command_level_refuses_option(const struct replica *replica, struct slice name,

@@ -43,8 +43,10 @@ uint64_t replica_cluster_options_changes(const struct replica *replica)
     return replica->shared->changes;
 }
 
-const struct cluster_options *replica_cluster_options(const struct replica *replica)
+const struct cluster_options *replica_cluster_options(struct replica *replica)
 {
+    /* A transaction can change these with FT.CONFIG, and be undone, so no copy stays valid. */
+    cluster_options_read_search(replica->keyspace, &replica->cluster_options);
     return keyspace_level(replica->keyspace) < LEVEL_CLUSTER_OPTIONS ? NULL
                                                                      : &replica->cluster_options;
 }
@@ -135,6 +137,10 @@ static void add_first_options(const struct replica *replica, struct cluster_opti
         cluster_options_change_add_limits(change, &replica->options.limits,
                                           &replica->options.budgets,
                                           keyspace_level(replica->keyspace));
+    }
+    if (founds && keyspace_level(replica->keyspace) >= LEVEL_LATER_SEARCH) {
+        cluster_options_change_add_search(change, replica->options.search_dialect,
+                                          replica->options.search_scorer);
     }
 }
 

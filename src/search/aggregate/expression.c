@@ -29,6 +29,11 @@ void expression_take_empty_as_zero(struct expression *expression)
     expression->takes_empty_as_zero = true;
 }
 
+void expression_allow_unknown(struct expression *expression)
+{
+    expression->allows_unknown = true;
+}
+
 /* Replaces the first of two values with the result. */
 static bool calculate(struct datum *values, uint32_t sign, datum_converter *to_number,
                       struct search_work *work, struct search_error *error)
@@ -77,6 +82,31 @@ static bool fail_missing(struct slice name, struct search_error *error)
                        SEARCH_SHOWN(name));
 }
 
+static bool has_unknown(const struct expression *expression, const struct datum *values,
+                        uint32_t count)
+{
+    for (uint32_t i = 0; expression->allows_unknown && i < count; i++) {
+        if (values[i].kind == DATUM_MISSING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_known_as(const struct expression *expression, const struct datum *value, bool truth)
+{
+    return !has_unknown(expression, value, 1) && datum_is_true(value) == truth;
+}
+
+/* Replaces the first of two values, which has not decided && or ||, with the result. */
+static bool combine(const struct expression *expression, struct datum *values, bool deciding)
+{
+    const bool decides = is_known_as(expression, &values[1], deciding);
+    const bool is_known = decides || !has_unknown(expression, values, 2);
+    values[0] = datum_of_number(decides == deciding);
+    return is_known;
+}
+
 bool expression_evaluate(struct expression *expression, const struct datum *properties,
                          struct datum *out, struct search_work *work, struct search_error *error)
 {
@@ -98,7 +128,8 @@ bool expression_evaluate(struct expression *expression, const struct datum *prop
         case OPERATION_OPTIONAL_PROPERTY:
             *top++ = properties[operand];
             is_good = top[-1].kind != DATUM_MISSING || operation == OPERATION_OPTIONAL_PROPERTY ||
-                      fail_missing(expression->properties[operand], error);
+                      (!expression->allows_unknown &&
+                       fail_missing(expression->properties[operand], error));
             break;
         case OPERATION_CALL: {
             top -= operand;
@@ -110,29 +141,35 @@ bool expression_evaluate(struct expression *expression, const struct datum *prop
                                          .bytes = &bytes,
                                          .work = work,
                                          .error = error};
-            is_good = function_run(&call);
+            is_good = (!has_unknown(expression, top, operand) ||
+                       instruction[-1].operation == OPERATION_OPTIONAL_PROPERTY) &&
+                      function_run(&call);
             *top++ = call.result;
             break;
         }
         case OPERATION_NOT:
-        case OPERATION_TRUTH:
-            top[-1] = datum_of_number(datum_is_true(&top[-1]) == (operation == OPERATION_TRUTH));
+            is_good = !has_unknown(expression, top - 1, 1);
+            top[-1] = datum_of_number(!datum_is_true(&top[-1]));
             break;
         case OPERATION_AND:
         case OPERATION_OR:
-            if (datum_is_true(--top) == (operation == OPERATION_OR)) {
-                *top++ = datum_of_number(operation == OPERATION_OR);
+            if (is_known_as(expression, top - 1, operation == OPERATION_OR)) {
+                top[-1] = datum_of_number(operation == OPERATION_OR);
                 next = operand;
             }
             break;
-        case OPERATION_COMPARE:
-            is_good = compare(--top - 1, operand, to_number, work, error);
+        case OPERATION_TRUTH:
+            is_good = combine(expression, --top - 1, operand != 0);
             break;
+        case OPERATION_COMPARE:
         case OPERATION_ARITHMETIC:
-            is_good = calculate(--top - 1, operand, to_number, work, error);
+            is_good = !has_unknown(expression, --top - 1, 2) &&
+                      (operation == OPERATION_COMPARE ? compare : calculate)(
+                          top - 1, operand, to_number, work, error);
             break;
         }
-        is_good = is_good && search_spend(work, 2);
+        top[-1].kind = is_good ? top[-1].kind : DATUM_MISSING;
+        is_good = (is_good || expression->allows_unknown) && search_spend(work, 2);
     }
     *out = expression->stack[0];
     return is_good;

@@ -26,6 +26,10 @@ void expression_destroy(struct expression *expression);
  * because its stored definitions have to keep their meaning. */
 void expression_take_empty_as_zero(struct expression *expression);
 
+/* From now on a missing value or a failed operation is no error, but gives DATUM_MISSING. As with
+ * NULL in SQL, so does every operation on that, unless the other operand of && or || decides. */
+void expression_allow_unknown(struct expression *expression);
+
 /* The properties that it names, each once and without the @. */
 struct text_list expression_properties(const struct expression *expression);
 

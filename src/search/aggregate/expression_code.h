@@ -11,11 +11,11 @@ enum operation {
     OPERATION_OPTIONAL_PROPERTY, /* the argument of exists() */
     OPERATION_CALL,
     OPERATION_NOT,
-    OPERATION_TRUTH,
-    /* These replace the top of the stack with 0 or 1 and jump if it decides, or else drop it. */
+    /* If the top of the stack decides, these replace it with 0 or 1 and jump. */
     OPERATION_AND,
     OPERATION_OR,
     /* The others take two values. */
+    OPERATION_TRUTH, /* ends && or || after the second operand */
     OPERATION_COMPARE,
     OPERATION_ARITHMETIC,
 };
@@ -25,8 +25,8 @@ enum { OUTCOME_LESS = 1, OUTCOME_EQUAL = 2, OUTCOME_GREATER = 4, OUTCOME_UNORDER
 
 struct instruction {
     enum operation operation;
-    /* A property, a number of arguments, a jump's target, the outcomes that are true, or the
-     * character of an arithmetic operator. */
+    /* A property, a number of arguments, a jump's target, the outcomes that are true, the truth
+     * value that decides && or ||, or the character of an arithmetic operator. */
     uint32_t operand;
     union {
         struct datum constant;
@@ -45,6 +45,7 @@ struct expression {
     struct datum *stack;
     struct datum_store results;
     bool takes_empty_as_zero;
+    bool allows_unknown;
 };
 
 #endif

@@ -24,7 +24,7 @@ static const struct binary_operator {
     enum operation operation;
     uint32_t operand;
 } operators[] = {
-    {"||", PRECEDENCE_OR, OPERATION_OR, 0},
+    {"||", PRECEDENCE_OR, OPERATION_OR, 1},
     {"&&", PRECEDENCE_AND, OPERATION_AND, 0},
     {"==", PRECEDENCE_COMPARE, OPERATION_COMPARE, OUTCOME_EQUAL},
     {"!=", PRECEDENCE_COMPARE, OPERATION_COMPARE,

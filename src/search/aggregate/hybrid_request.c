@@ -132,6 +132,12 @@ static bool parse_search(struct reader *reader)
 
 /* ---- VSIM ---- */
 
+static bool take_rerank(struct search_arguments *block)
+{
+    return arguments_take_keyword(block, "RERANK") &&
+           !search_refuse_with(block->error, "RERANK", RERANK_REMEDY);
+}
+
 static bool take_nearest_option(struct reader *reader, struct search_arguments *block)
 {
     struct vector_query *query = &reader->request->clause.vector;
@@ -139,6 +145,8 @@ static bool take_nearest_option(struct reader *reader, struct search_arguments *
     double ratio; /* it saves work at the cost of exactness, which is never given up here */
     const bool is_known = take_count(block, "K", INT64_MAX, &query->count) ||
                           take_count(block, "EF_RUNTIME", SCHEMA_EF_MAX, &ef_runtime) ||
+                          take_count(block, "SEARCH_WINDOW_SIZE", SCHEMA_EF_MAX, &ef_runtime) ||
+                          take_rerank(block) ||
                           take_number(block, "SHARD_K_RATIO", DBL_MIN, &ratio) ||
                           take_name(reader, block, HYBRID_VECTOR);
     query->ef_runtime = (uint32_t)ef_runtime;
@@ -149,7 +157,7 @@ static bool take_range_option(struct reader *reader, struct search_arguments *bl
 {
     struct vector_query *query = &reader->request->clause.vector;
     return take_number(block, "RADIUS", 0, &query->radius) ||
-           take_number(block, "EPSILON", DBL_MIN, &query->epsilon) ||
+           take_number(block, "EPSILON", DBL_MIN, &query->epsilon) || take_rerank(block) ||
            take_name(reader, block, HYBRID_VECTOR);
 }
 
@@ -392,6 +400,7 @@ static bool make_queries(const struct reader *reader, const struct query_options
         !find_vector(reader, options->parameters, &clause->vector.vector)) {
         return false;
     }
+    request->text.has_weightless_tags = true;
     request->vector_limit = clause->vector.count = min_u64(clause->vector.count, request->window);
     vector->distance_names = (struct text_list){&no_name, 1};
     if (clause->kind != QUERY_VECTOR_RANGE) {
@@ -410,7 +419,8 @@ bool hybrid_request_parse(struct search_arguments arguments, const struct schema
                           const struct query_host *host)
 {
     struct reader reader = {.arguments = arguments, .schema = schema, .host = host, .request = out};
-    *out = (struct hybrid_request){.scorer = SLICE_LITERAL("BM25STD"),
+    *out = (struct hybrid_request){.scorer = host->scorer.size > 0 ? host->scorer
+                                                                   : SLICE_LITERAL("BM25STD"),
                                    .window = DEFAULT_WINDOW,
                                    .constant = DEFAULT_CONSTANT,
                                    .weights = {DEFAULT_ALPHA, DEFAULT_BETA}};

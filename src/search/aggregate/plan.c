@@ -332,7 +332,8 @@ static bool parse_reducer(struct builder *builder, const struct clause *clause, 
         if (!slice_is_same_word(clause->text, slice_of_string(known->name))) {
             continue;
         }
-        *out = (struct reducer){.kind = kind};
+        *out = (struct reducer){.kind = kind,
+                                .has_no_empty_sum = builder->input.query->follows_redis_8};
         if (clause->words.count < known->arguments_min ||
             clause->words.count > known->arguments_max) {
             return search_fail(builder->error, "Bad arguments for %s: it has too %s", known->name,
@@ -342,6 +343,9 @@ static bool parse_reducer(struct builder *builder, const struct clause *clause, 
         return (kind == REDUCER_COUNT || take_column(builder, &arguments, &out->column)) &&
                take_reducer_options(builder, &arguments, out) &&
                (!arguments_remain(&arguments) || arguments_refuse_next(&arguments));
+    }
+    if (slice_is_word(clause->text, "collect")) {
+        return search_refuse_with(builder->error, "COLLECT", "use TOLIST or FIRST_VALUE");
     }
     return search_fail(builder->error, "No such reducer: %.*s", SEARCH_SHOWN(clause->text));
 }

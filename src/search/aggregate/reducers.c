@@ -109,6 +109,9 @@ static double number_of(const struct reducer *reducer, const struct reducer_stat
     if (reducer->kind >= REDUCER_MIN && state->count == 0) {
         return reducer->kind == REDUCER_MIN ? INFINITY : -INFINITY;
     }
+    if (reducer->kind == REDUCER_SUM && reducer->has_no_empty_sum && state->count == 0) {
+        return NAN;
+    }
     return reducer->kind == REDUCER_COUNT    ? (double)state->count
            : reducer->kind == REDUCER_AVG    ? sum / (double)state->count
            : reducer->kind == REDUCER_STDDEV ? deviation_of(state)

@@ -31,6 +31,7 @@ struct reducer {
     struct row_key by; /* of FIRST_VALUE; column 0 has the order of the rows */
     double quantile;
     uint32_t sample_size;
+    bool has_no_empty_sum; /* SUM without numbers is NaN, and not 0 */
 };
 
 /* The sum of two doubles, which has about 106 bits. */

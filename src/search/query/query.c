@@ -170,7 +170,7 @@ static struct clause *parse_brackets(struct parser *parser, const struct lexeme 
     }
     if (slice_is_word(word.text, "within") || slice_is_word(word.text, "contains") ||
         slice_is_word(word.text, "intersects") || slice_is_word(word.text, "disjoint")) {
-        (void)search_refuse(parser->error, "GEOSHAPE");
+        (void)search_refuse_with(parser->error, "GEOSHAPE", GEOSHAPE_REMEDY);
     }
     (void)parser_fail_at(parser, "Syntax error", &word);
     return NULL;
@@ -357,12 +357,13 @@ bool query_parse(const struct schema *schema, const struct query_options *option
     if (options->language.size > 0 && !language_find(options->language, &out->language, error)) {
         return false;
     }
-    out->is_chinese = out->language == LANGUAGE_CHINESE || schema->language == LANGUAGE_CHINESE ||
-                      schema->language_field.size > 0;
+    out->is_chinese = out->language == LANGUAGE_CHINESE || schema_may_be_chinese(schema);
     struct search_work unlimited = {0};
     struct parser parser = {.schema = schema, .options = options, .error = error, .query = out};
     parser.host = host != NULL ? *host : parser.host;
     parser.host.work = parser.host.work != NULL ? parser.host.work : &unlimited;
+    out->follows_redis_8 = parser.host.follows_redis_8;
+    out->scorer = options->scorer.size > 0 ? options->scorer : query_default_scorer(&parser.host);
     parser_init(&parser);
     if (options->in_fields.count > 0) {
         parser.fields = 0;

@@ -105,8 +105,11 @@ struct query {
     /* The names under which distances are returned. That of KNN is the first. */
     struct text_list distance_names;
     uint8_t language;
-    bool is_chinese; /* its words may be in Chinese documents */
-    void *storage;   /* private */
+    bool is_chinese;          /* its words may be in Chinese documents */
+    struct slice scorer;      /* its own or the default */
+    bool follows_redis_8;     /* in BM25STD and in reducers */
+    bool has_weightless_tags; /* they add nothing to a score; set after parsing */
+    void *storage;            /* private */
 };
 
 enum query_expander { EXPAND_ALL, EXPAND_STEMS, EXPAND_SYNONYMS, EXPAND_SOUNDS };
@@ -138,11 +141,27 @@ bool query_take_option(struct search_arguments *arguments, struct query_options 
 /* What a query depends on besides its schema and its options. Any member may be zero. */
 struct query_host {
     struct search_work *work;
-    uint32_t dialect; /* of queries without DIALECT; 0 means 1 */
+    uint32_t dialect;    /* of queries without DIALECT; 0 means 1 */
+    struct slice scorer; /* of queries without SCORER, if one is configured */
+    bool follows_redis_8;
     /* Returns the bytes of words/synonyms.h. They are valid until the work pauses. */
     struct slice (*find_synonyms)(void *context, struct slice index);
     void *context;
 };
+
+/* 0 means 1. */
+static inline uint32_t query_dialect(const struct query_options *options,
+                                     const struct query_host *host)
+{
+    return options->dialect != 0 ? options->dialect : host->dialect;
+}
+
+static inline struct slice query_default_scorer(const struct query_host *host)
+{
+    return host->scorer.size > 0   ? host->scorer
+           : host->follows_redis_8 ? SLICE_LITERAL("BM25STD")
+                                   : SLICE_LITERAL("TFIDF");
+}
 
 /* The host may be NULL. A syntax error names the offset. Call query_deinit afterwards, also if this
  * fails. */

@@ -1,6 +1,7 @@
 /* query_expand.c -- adds synonyms, sounds and the characters of Chinese words to a parsed query. */
 #include "search/query/query_internal.h"
 
+#include "base/min_max.h"
 #include "search/words/synonyms.h"
 #include "search/words/tokenizer.h"
 
@@ -42,17 +43,18 @@ static void add_alternative(struct parser *parser, struct clause *clause, struct
 
 /* ---- Chinese ---- */
 
-static bool has_parts(struct slice word)
+static bool has_parts(const struct parser *parser, struct slice word)
 {
     struct slice rest = word;
-    return word.size > 0 && word_take_chinese(&rest).size < word.size;
+    return word.size > 0 &&
+           word_take_chinese(&rest, schema_folds_width(parser->schema)).size < word.size;
 }
 
 /* The next part of a word that is no stop word; empty at the end. */
 static struct slice take_part(struct parser *parser, struct slice *rest)
 {
     while (rest->size > 0 && !parser_has_failed(parser)) {
-        const struct slice part = word_take_chinese(rest);
+        const struct slice part = word_take_chinese(rest, schema_folds_width(parser->schema));
         if (!parser_is_stop_word(parser, part)) {
             return part;
         }
@@ -79,7 +81,8 @@ static struct clause *create_pair(struct parser *parser, struct slice first, str
 static struct clause *create_part(struct parser *parser, const struct query_node *word,
                                   struct slice part)
 {
-    const bool may_grow = word->kind != QUERY_WORD && word_han_size(part) == 0;
+    const bool may_grow =
+        word->kind >= QUERY_PREFIX && word->kind <= QUERY_INFIX && word_han_size(part) == 0;
     const bool is_first = part.bytes == word->text.bytes;
     const bool is_last = part.bytes + part.size == word->text.bytes + word->text.size;
     const enum query_kind kind = may_grow && is_first && word->kind != QUERY_PREFIX  ? QUERY_SUFFIX
@@ -88,47 +91,100 @@ static struct clause *create_part(struct parser *parser, const struct query_node
     return parser_extend_phrase(parser, NULL, kind, part);
 }
 
-/* A run of Han characters may be several words, which a document can have anywhere. So each
- * character only needs one of its neighbours next to it. The second and the last but one have such
- * a neighbour already, because the outer ones have no choice. */
+/* Adds a clause that may match anywhere in the document. Either may be NULL. */
+static struct clause *require(struct parser *parser, struct clause *all, struct clause *clause)
+{
+    if (clause != NULL) {
+        all = parser_join(parser, QUERY_AND, all, clause);
+        all->node.slop = -1;
+        all->node.is_in_order = false;
+    }
+    return all;
+}
+
+/* A run of Han characters may be several words, even of one character, which a document can have
+ * anywhere. So the document needs all the characters, but only one pair of them side by side. Each
+ * further pair raises its score. A run of two is just that pair. */
 static struct clause *split_word(struct parser *parser, const struct query_node *word)
 {
     struct clause *all = NULL;
+    struct clause *pairs = NULL;
     struct slice rest = word->text;
-    struct slice before = SLICE_LITERAL("");
     struct slice part = take_part(parser, &rest);
     struct slice after = take_part(parser, &rest);
-    for (uint32_t position = 0; part.size > 0;) {
+    for (bool is_pair = false; part.size > 0;) {
         const struct slice beyond = take_part(parser, &rest);
-        const bool has_before = word_han_size(part) > 0 && word_han_size(before) > 0;
         const bool has_after = word_han_size(part) > 0 && word_han_size(after) > 0;
-        position = has_before ? position + 1 : 0;
-        struct clause *clause = NULL;
-        if (!has_before) {
-            clause = has_after ? create_pair(parser, part, after) : create_part(parser, word, part);
-        } else if (position > 1 && !has_after) {
-            clause = create_pair(parser, before, part);
-        } else if (position > 1 && word_han_size(beyond) > 0) {
-            clause = create_pair(parser, before, part);
-            clause = parser_join(parser, QUERY_OR, clause, create_pair(parser, part, after));
+        is_pair = pairs == NULL ? has_after && word_han_size(beyond) == 0 : is_pair;
+        if (!is_pair) {
+            all = require(parser, all, create_part(parser, word, part));
         }
-        if (clause != NULL) {
-            all = parser_join(parser, QUERY_AND, all, clause);
-            all->node.slop = -1;
-            all->node.is_in_order = false;
+        if (has_after) {
+            pairs = parser_join(parser, QUERY_OR, pairs, create_pair(parser, part, after));
+        } else {
+            all = require(parser, all, pairs);
+            pairs = NULL;
         }
-        before = part;
         part = after;
         after = beyond;
     }
     return all;
 }
 
+/* The parts that are not omitted have to be in order, with at most one other word for each edit. */
+static struct clause *create_misspelling(struct parser *parser, struct text_list parts,
+                                         uint32_t omitted, uint32_t edits)
+{
+    struct clause *all = NULL;
+    for (uint32_t i = 0; i < parts.count; i++) {
+        if ((omitted >> i & 1) == 0) {
+            const bool is_han = word_han_size(parts.items[i]) > 0;
+            struct clause *part = parser_extend_phrase(
+                parser, NULL, is_han ? QUERY_WORD : QUERY_FUZZY, parts.items[i]);
+            part->node.edits = is_han ? 0 : edits;
+            all = require(parser, all, part);
+        }
+    }
+    if (all != NULL && !parser->schema->has_no_offsets) {
+        all->node.slop = (int32_t)edits;
+        all->node.is_in_order = true;
+    }
+    return all;
+}
+
+/* Lets a fuzzy word match although a Han character is wrong for each edit, as long as two parts
+ * remain. A longer text is a sentence, for which there would be too many combinations. */
+static void add_misspellings(struct parser *parser, struct clause *clause,
+                             const struct query_node *word)
+{
+    enum { PARTS_MAX = 10 };
+    struct slice items[PARTS_MAX];
+    struct text_list parts = {items, 0};
+    uint32_t han = 0; /* a bit for each part */
+    struct slice rest = word->text;
+    for (struct slice part; (part = take_part(parser, &rest)).size > 0;) {
+        if (parts.count == PARTS_MAX) {
+            return;
+        }
+        han |= (uint32_t)(word_han_size(part) > 0) << parts.count;
+        items[parts.count++] = part;
+    }
+    const uint32_t wrong = min_u32(min_u32(word->edits, (uint32_t)__builtin_popcount(han)),
+                                   (uint32_t)minus_u64(parts.count, 2));
+    search_charge(parser->host.work, han);
+    for (uint32_t omitted = 0; omitted <= han && !parser_has_failed(parser); omitted++) {
+        if ((omitted & ~han) == 0 && (uint32_t)__builtin_popcount(omitted) == wrong) {
+            add_alternative(parser, clause,
+                            create_misspelling(parser, parts, omitted, word->edits));
+        }
+    }
+}
+
 static void split_phrase(struct parser *parser, struct clause *clause)
 {
     bool is_split = false;
     for (const struct query_node *word = clause->node.child; word != NULL; word = word->next) {
-        is_split |= word->kind == QUERY_WORD && has_parts(word->text);
+        is_split |= word->kind == QUERY_WORD && has_parts(parser, word->text);
     }
     struct clause *phrase = NULL;
     for (const struct query_node *word = clause->node.child; is_split && word != NULL;
@@ -180,13 +236,16 @@ static void add_synonyms(struct parser *parser, struct query_node *word)
 static void expand_chinese(struct parser *parser, struct clause *clause, bool is_exact)
 {
     const struct query_node word = clause->node;
-    if (has_parts(word.text)) {
+    if (has_parts(parser, word.text)) {
         add_alternative(parser, clause,
                         is_exact ? add_parts(parser, NULL, word.text) : split_word(parser, &word));
+        if (word.kind == QUERY_FUZZY) {
+            add_misspellings(parser, clause, &word);
+        }
     }
     for (const struct query_synonyms *group = word.synonyms; group != NULL; group = group->next) {
         for (uint32_t i = 0; i < group->words.count; i++) {
-            if (has_parts(group->words.items[i])) {
+            if (has_parts(parser, group->words.items[i])) {
                 add_alternative(parser, clause, add_parts(parser, NULL, group->words.items[i]));
             }
         }
@@ -228,7 +287,7 @@ static void expand(const struct expansion *expansion, struct clause *clause,
     phonetic = clause->phonetic != PHONETIC_UNSPECIFIED ? clause->phonetic : phonetic;
     parser->fields = clause->node.fields;
     search_charge(parser->host.work, 4);
-    if (kind >= QUERY_WORD && kind <= QUERY_INFIX) {
+    if ((kind >= QUERY_WORD && kind <= QUERY_INFIX) || kind == QUERY_FUZZY) {
         expand_word(expansion, clause, phonetic);
     } else if (kind == QUERY_PHRASE && parser->query->is_chinese) {
         split_phrase(parser, clause);

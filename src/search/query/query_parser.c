@@ -98,7 +98,7 @@ void parser_init(struct parser *parser)
 {
     const struct query_options *options = parser->options;
     parser->fields = TEXT_MASK_ALL;
-    const uint32_t dialect = options->dialect != 0 ? options->dialect : parser->host.dialect;
+    const uint32_t dialect = query_dialect(options, &parser->host);
     parser->lexer = (struct lexer){
         .text = options->text, .is_first_dialect = dialect < 2, .work = parser->host.work};
     if (parser_count_bytes(parser, options->text.size)) {

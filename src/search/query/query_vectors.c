@@ -97,12 +97,16 @@ static bool apply_tuning(struct vector_query *query, struct slice name, struct s
         return number_parse_double(value, &query->epsilon) && query->epsilon > 0 &&
                isfinite(query->epsilon);
     }
+    if (slice_is_word(name, "use_search_history")) {
+        return slice_is_word(value, "on") || slice_is_word(value, "off") ||
+               slice_is_word(value, "auto");
+    }
     uint64_t count;
     if (!number_parse_uint64(value, &count) || count == 0) {
         return false;
     }
-    /* BATCH_SIZE only tunes how RediSearch applies a filter, which needs no batches here. */
-    if (slice_is_word(name, "batch_size")) {
+    /* These only tune batches and buffers of RediSearch that do not exist here. */
+    if (slice_is_word(name, "batch_size") || slice_is_word(name, "search_buffer_capacity")) {
         return true;
     }
     query->ef_runtime = (uint32_t)count;
@@ -117,7 +121,14 @@ bool apply_vector_attribute(struct parser *parser, struct clause *clause, struct
         return true;
     }
     const bool is_epsilon = slice_is_word(name, "epsilon");
-    const bool needs_graph = is_epsilon || slice_is_word(name, "ef_runtime");
+    /* The last three belong to SVS-VAMANA, which is stored as HNSW. */
+    const bool needs_graph = is_epsilon || slice_is_word(name, "ef_runtime") ||
+                             slice_is_word(name, "search_window_size") ||
+                             slice_is_word(name, "use_search_history") ||
+                             slice_is_word(name, "search_buffer_capacity");
+    if (slice_is_word(name, "rerank")) {
+        return search_refuse_with(parser->error, "RERANK", RERANK_REMEDY);
+    }
     if (!needs_graph && !slice_is_word(name, "hybrid_policy") &&
         !slice_is_word(name, "batch_size")) {
         return false;

@@ -11,6 +11,9 @@ static struct slice fold(struct parser *parser, struct slice text)
 {
     buf_clear(&parser->folded);
     word_fold(text, &parser->folded);
+    if (!parser->is_in_tags && schema_folds_width(parser->schema)) {
+        word_fold_width(&parser->folded);
+    }
     return buf_slice(&parser->folded);
 }
 
@@ -39,6 +42,9 @@ bool parser_is_stop_word(struct parser *parser, struct slice word)
 {
     enum { SCANNED_WORDS_MAX = 16 };
     const struct schema *schema = parser->schema;
+    if (schema_folds_width(schema) && word_is_full_width_separator(word)) {
+        return true;
+    }
     if (parser->options->keeps_stop_words) {
         return false;
     }
@@ -195,7 +201,8 @@ static struct clause *parse_run(struct parser *parser)
 
 static struct clause *parse_phrase(struct parser *parser)
 {
-    struct tokenizer tokenizer = {.text = parser_take(parser).text};
+    struct tokenizer tokenizer = {.text = parser_take(parser).text,
+                                  .folds_width = schema_folds_width(parser->schema)};
     if (tokenizer.text.size == 0) {
         if (!allows_empty_text(parser)) {
             refuse_empty(parser);

@@ -179,7 +179,8 @@ static bool split(struct marker *marker)
 {
     struct search_work *work = marker->highlight->work;
     struct tokenizer tokenizer = {.text = marker->text,
-                                  .is_chinese = marker->highlight->query->is_chinese};
+                                  .is_chinese = marker->highlight->query->is_chinese,
+                                  .folds_width = schema_folds_width(marker->highlight->schema)};
     for (struct token token; tokenizer_next(&tokenizer, &token) &&
                              search_spend(work, WORD_STEPS + token.word.size / BYTES_A_STEP) &&
                              search_reserve(work, sizeof(struct word));) {

@@ -16,6 +16,7 @@
 static const double BM25_K1 = 1.2f;
 static const double BM25_K1_PLUS_1 = 1.2f + 1;
 static const double BM25_B = 0.5;
+static const double BM25STD_B_OF_REDIS_8 = 0.75;
 
 enum { STEM_DIVISOR = 5 }; /* a stem counts a fifth of its field's weight, but at least 1 */
 
@@ -32,6 +33,11 @@ bool scorer_find(struct slice name, enum scorer *out, struct search_error *error
             *out = scorer;
             return true;
         }
+    }
+    if (slice_is_word(name, "bm25std.norm") || slice_is_word(name, "bm25std.tanh")) {
+        return search_fail(
+            error, "No such scorer %.*s outside FT.HYBRID; use BM25STD, which gives the same order",
+            SEARCH_SHOWN(name));
     }
     return search_fail(
         error, "No such scorer %.*s; use TFIDF, TFIDF.DOCNORM, BM25, BM25STD, DISMAX or DOCSCORE",
@@ -129,9 +135,9 @@ static double score_term(const struct matcher *matcher, uint32_t doc, double idf
         return idf * f / (f + BM25_K1 * (1 - BM25_B + BM25_B * average));
     }
     if (scorer == SCORER_BM25STD) {
-        const double length =
-            average > 0 ? BM25_B * term_index_doc(index, doc)->length / average : BM25_B;
-        return idf * f * BM25_K1_PLUS_1 / (f + BM25_K1 * (1 - BM25_B + length));
+        const double b = matcher->setup.query->follows_redis_8 ? BM25STD_B_OF_REDIS_8 : BM25_B;
+        const double length = average > 0 ? b * term_index_doc(index, doc)->length / average : b;
+        return idf * f * BM25_K1_PLUS_1 / (f + BM25_K1 * (1 - b + length));
     }
     return scorer == SCORER_DISMAX ? f : f * idf;
 }

@@ -33,7 +33,8 @@ static struct match *build_group(struct matcher *matcher, const struct query_nod
         return NULL;
     }
     struct match_group *group = &match->group;
-    match->weight = node->weight;
+    match->weight =
+        node->kind == QUERY_TAG && matcher->setup.query->has_weightless_tags ? 0 : node->weight;
     group->slop = POSITION_NONE;
     if (kind == MATCH_AND && node->child != NULL && node->child->next != NULL) {
         const bool is_phrase = node->kind == QUERY_PHRASE;

@@ -229,6 +229,7 @@ static void add_text(struct addition *addition, const struct schema_field *field
     addition->tokenizer.text = text;
     addition->tokenizer.offset = 0;
     addition->tokenizer.is_chinese = addition->language == LANGUAGE_CHINESE;
+    addition->tokenizer.folds_width = schema_folds_width(addition->index->schema);
     struct token token;
     while (tokenizer_next(&addition->tokenizer, &token)) {
         if (!is_stop_word(addition, token.word)) {

@@ -10,6 +10,8 @@
         return scalar_sum_##kind(element, is_squares, a, b, size);                                 \
     }
 
+#define KERNEL_TARGET
+
 DEFINE_KERNEL_SET(scalar, DEFINE_SCALAR_KERNEL);
 
 uint32_t kernel_sets_list(const struct kernel_set *out[KERNEL_SETS_MAX])

@@ -1,7 +1,7 @@
 /* kernel.h -- the inner loops of distances, for each instruction set.
  *
- * FLOAT64 is summed in doubles, and the other types in floats. The instruction sets add in
- * different orders, so their results can differ in the last digits.
+ * Integers are summed exactly, FLOAT64 in doubles, and the other types in floats. The instruction
+ * sets add in different orders, so their results can differ in the last digits.
  */
 #ifndef QUORUM_SEARCH_VECTOR_KERNEL_H
 #define QUORUM_SEARCH_VECTOR_KERNEL_H
@@ -15,8 +15,8 @@ typedef double distance_kernel(const uint8_t *a, const uint8_t *b, size_t size, 
 struct kernel_set {
     const char *name;
     /* Both are indexed by enum vector_element. */
-    distance_kernel *squares[4]; /* of the differences */
-    distance_kernel *products[4];
+    distance_kernel *squares[VECTOR_ELEMENTS]; /* of the differences */
+    distance_kernel *products[VECTOR_ELEMENTS];
 };
 
 enum { KERNEL_SETS_MAX = 3 };

@@ -84,6 +84,35 @@ enum { KERNEL_CHECK_BYTES = 512 };
                (at < size ? tail_##kind(element, is_squares, a + at, b + at, size - at) : 0);      \
     }
 
+_Static_assert((int64_t)UINT8_MAX *UINT8_MAX *SCHEMA_DIMENSION_MAX <= INT32_MAX, "sums fit");
+
+KERNEL_INLINE int32_t sum_integers(enum vector_element element, bool is_squares, const uint8_t *a,
+                                   const uint8_t *b, size_t size)
+{
+    int32_t sum = 0;
+    for (size_t at = 0; at < size; at++) {
+        const int16_t x = (int16_t)vector_element_get_integer(element, a + at);
+        const int16_t y = (int16_t)vector_element_get_integer(element, b + at);
+        const int16_t difference = (int16_t)(x - y);
+        sum += is_squares ? difference * difference : x * y;
+    }
+    return sum;
+}
+
+/* The compiler vectorizes a loop over integers if it knows that no partial register remains. */
+#define DEFINE_INTEGER_KERNEL(name, element, is_squares)                                           \
+    KERNEL_TARGET static double name(const uint8_t *a, const uint8_t *b, size_t size,              \
+                                     double bound)                                                 \
+    {                                                                                              \
+        const size_t wide = size / 64 * 64;                                                        \
+        const size_t narrow = size % 64 / 16 * 16;                                                 \
+        const size_t end = wide + narrow;                                                          \
+        (void)bound;                                                                               \
+        return sum_integers(element, is_squares, a, b, wide) +                                     \
+               sum_integers(element, is_squares, a + wide, b + wide, narrow) +                     \
+               sum_integers(element, is_squares, a + end, b + end, size - end);                    \
+    }
+
 /* DEFINE is DEFINE_KERNEL, or a macro with the same parameters. */
 #define DEFINE_KERNEL_SET(set, DEFINE)                                                             \
     DEFINE(set##_squares_float32, floats, VECTOR_FLOAT32, true)                                    \
@@ -94,10 +123,15 @@ enum { KERNEL_CHECK_BYTES = 512 };
     DEFINE(set##_products_float64, doubles, VECTOR_FLOAT64, false)                                 \
     DEFINE(set##_products_bfloat16, floats, VECTOR_BFLOAT16, false)                                \
     DEFINE(set##_products_float16, floats, VECTOR_FLOAT16, false)                                  \
-    const struct kernel_set kernels_##set = {#set,                                                 \
-                                             {set##_squares_float32, set##_squares_float64,        \
-                                              set##_squares_bfloat16, set##_squares_float16},      \
-                                             {set##_products_float32, set##_products_float64,      \
-                                              set##_products_bfloat16, set##_products_float16}}
+    DEFINE_INTEGER_KERNEL(set##_squares_int8, VECTOR_INT8, true)                                   \
+    DEFINE_INTEGER_KERNEL(set##_squares_uint8, VECTOR_UINT8, true)                                 \
+    DEFINE_INTEGER_KERNEL(set##_products_int8, VECTOR_INT8, false)                                 \
+    DEFINE_INTEGER_KERNEL(set##_products_uint8, VECTOR_UINT8, false)                               \
+    const struct kernel_set kernels_##set = {                                                      \
+        #set,                                                                                      \
+        {set##_squares_float32, set##_squares_float64, set##_squares_bfloat16,                     \
+         set##_squares_float16, set##_squares_int8, set##_squares_uint8},                          \
+        {set##_products_float32, set##_products_float64, set##_products_bfloat16,                  \
+         set##_products_float16, set##_products_int8, set##_products_uint8}}
 
 #endif

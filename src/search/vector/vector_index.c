@@ -55,8 +55,8 @@ static void note_new_node(struct vector_index *index, uint32_t node)
 {
     const struct vector_store *store = &index->store;
     if (index->algorithm == VECTOR_HNSW) {
-        const struct slice vector = {vector_store_vector(store, node), store->space.bytes};
-        const bool is_finite = vector_is_finite(store->space.element, vector);
+        const bool is_finite =
+            vector_space_is_finite(&store->space, vector_store_vector(store, node));
         node_set_add(is_finite ? &index->unlinked : &index->not_finite, store->memory, node);
     }
 }

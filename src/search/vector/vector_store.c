@@ -12,7 +12,7 @@ void vector_store_init(struct vector_store *store, const struct vector_options *
         .space = vector_space_of(options),
         .memory = memory,
         .seed = seed,
-        .vectors = record_array_of(memory, vector_bytes(options)),
+        .vectors = record_array_of(memory, vector_space_of(options).bytes),
         .nodes = record_array_of(memory, sizeof(struct stored_node)),
         .owners = record_array_of(memory, sizeof(struct vector_owner)),
         .first_owners = record_array_of(memory, sizeof(uint32_t)),

@@ -42,12 +42,6 @@ static size_t wide_separator_size(struct slice text, size_t offset)
     return separates ? text.size - offset - rest.size : 0;
 }
 
-static inline size_t separator_size(struct slice text, size_t offset)
-{
-    const uint8_t byte = text.bytes[offset];
-    return byte < 0x80 ? is_ascii_separator(byte) : wide_separator_size(text, offset);
-}
-
 struct slice word_take_piece(struct slice *text)
 {
     const struct slice whole = *text;
@@ -74,21 +68,72 @@ size_t word_han_size(struct slice text)
     return is_han ? text.size - rest.size : 0;
 }
 
-static inline size_t han_size_at(struct slice text, size_t offset)
+/* The size of the character at an offset if it is a word by itself in Chinese text, or 0. The
+ * invisible parts of emojis count, so that they do not become the beginning of the next word. */
+static inline size_t single_size_at(struct slice text, size_t offset, bool folds_width)
 {
-    return word_han_size(slice_of(text.bytes + offset, text.size - offset));
+    enum { ZERO_WIDTH_JOINER = 0x200d, FIRST_SELECTOR = 0xfe00, SELECTORS = 16 };
+    struct slice rest = slice_of(text.bytes + offset, text.size - offset);
+    const size_t size = word_han_size(rest);
+    if (size > 0 || !folds_width || rest.size == 0 || rest.bytes[0] < 0xc2) {
+        return size;
+    }
+    const uint32_t code = utf8_take(&rest);
+    const bool is_single =
+        unicode_is_symbol(code) || code == ZERO_WIDTH_JOINER || code - FIRST_SELECTOR < SELECTORS;
+    return is_single ? text.size - offset - rest.size : 0;
 }
 
-struct slice word_take_chinese(struct slice *text)
+struct slice word_take_chinese(struct slice *text, bool folds_width)
 {
-    size_t size = word_han_size(*text);
+    size_t size = single_size_at(*text, 0, folds_width);
     if (size == 0) {
-        while (size < text->size && han_size_at(*text, size) == 0) {
+        while (size < text->size && single_size_at(*text, size, folds_width) == 0) {
             size++;
         }
     }
     *text = slice_of(text->bytes + size, text->size - size);
     return slice_of(text->bytes - size, size);
+}
+
+/* ---- Width ---- */
+
+enum { FULL_WIDTH_BYTES = 3 };
+
+/* The ASCII character whose full-width form begins at an offset, or 0. */
+static inline uint8_t narrow_at(struct slice text, size_t offset)
+{
+    enum { FIRST = 0xff01, LAST = 0xff5e };
+    if (offset == text.size || text.bytes[offset] != 0xef) {
+        return 0;
+    }
+    struct slice rest = slice_of(text.bytes + offset, text.size - offset);
+    const uint32_t code = utf8_take(&rest);
+    return code >= FIRST && code <= LAST ? (uint8_t)(code - FIRST + '!') : 0;
+}
+
+static inline bool is_full_width_separator(struct slice text, size_t offset)
+{
+    const uint8_t narrow = narrow_at(text, offset);
+    return narrow != 0 && is_ascii_separator(narrow);
+}
+
+bool word_is_full_width_separator(struct slice text)
+{
+    return text.size == FULL_WIDTH_BYTES && is_full_width_separator(text, 0);
+}
+
+void word_fold_width(struct buf *word)
+{
+    const struct slice text = buf_slice(word);
+    size_t size = 0;
+    for (size_t offset = 0; offset < text.size;) {
+        const uint8_t narrow = narrow_at(text, offset);
+        const bool is_folded = narrow != 0 && CLASSES[narrow] == PLAIN;
+        word->bytes[word->head + size++] = is_folded ? narrow : text.bytes[offset];
+        offset += is_folded ? FULL_WIDTH_BYTES : 1;
+    }
+    buf_truncate(word, size);
 }
 
 /* ---- Case ---- */
@@ -243,11 +288,21 @@ bool word_is_stop_word(const struct schema *schema, struct slice word)
 
 /* ---- Words ---- */
 
+static inline size_t separator_size(const struct tokenizer *tokenizer, struct slice text,
+                                    size_t offset)
+{
+    const uint8_t byte = text.bytes[offset];
+    return byte < 0x80 ? is_ascii_separator(byte)
+           : tokenizer->folds_width && is_full_width_separator(text, offset)
+               ? FULL_WIDTH_BYTES
+               : wide_separator_size(text, offset);
+}
+
 static void skip_separators(struct tokenizer *tokenizer)
 {
     const struct slice text = tokenizer->text;
     size_t offset = tokenizer->offset;
-    for (size_t size; offset < text.size && (size = separator_size(text, offset)) > 0;) {
+    for (size_t size; offset < text.size && (size = separator_size(tokenizer, text, offset)) > 0;) {
         offset += size;
         if (offset % STRETCH_BYTES < size) {
             charge(tokenizer->work, STRETCH_BYTES);
@@ -256,12 +311,13 @@ static void skip_separators(struct tokenizer *tokenizer)
     tokenizer->offset = offset;
 }
 
-static inline bool ends_word(struct slice text, size_t offset, bool is_chinese)
+static inline bool ends_word(const struct tokenizer *tokenizer, struct slice text, size_t offset)
 {
     const uint8_t byte = text.bytes[offset];
     return byte < 0x80 ? is_ascii_separator(byte)
-                       : wide_separator_size(text, offset) > 0 ||
-                             (is_chinese && han_size_at(text, offset) > 0);
+                       : separator_size(tokenizer, text, offset) > 0 ||
+                             (tokenizer->is_chinese &&
+                              single_size_at(text, offset, tokenizer->folds_width) > 0);
 }
 
 /* Returns the classes of all bytes of the word. */
@@ -269,17 +325,19 @@ static unsigned skip_word(struct tokenizer *tokenizer)
 {
     const struct slice text = tokenizer->text;
     size_t offset = tokenizer->offset;
-    const bool is_chinese = tokenizer->is_chinese;
+    const size_t single_size =
+        tokenizer->is_chinese ? single_size_at(text, offset, tokenizer->folds_width) : 0;
     unsigned classes = PLAIN;
-    if (is_chinese && han_size_at(text, offset) > 0) {
-        tokenizer->offset += han_size_at(text, offset);
+    if (single_size > 0) {
+        tokenizer->offset += single_size;
         charge(tokenizer->work, 8);
-        return classes;
+        /* Some symbols have a lower case. */
+        return word_han_size(slice_of(text.bytes + offset, single_size)) > 0 ? PLAIN : FOLDED;
     }
-    while (offset < text.size && !ends_word(text, offset, is_chinese)) {
+    while (offset < text.size && !ends_word(tokenizer, text, offset)) {
         const size_t begin = offset;
         const size_t end = min_u64(text.size, offset + STRETCH_BYTES);
-        for (; offset < end && !ends_word(text, offset, is_chinese); offset++) {
+        for (; offset < end && !ends_word(tokenizer, text, offset); offset++) {
             classes |= CLASSES[text.bytes[offset]];
             if (text.bytes[offset] == '\\') {
                 offset++;
@@ -332,6 +390,9 @@ bool tokenizer_next(struct tokenizer *tokenizer, struct token *out)
     if (classes != PLAIN) {
         buf_clear(&tokenizer->scratch);
         fold(out->word, FOLD_UNESCAPING, &tokenizer->scratch, tokenizer->work);
+        if (tokenizer->folds_width) {
+            word_fold_width(&tokenizer->scratch);
+        }
         out->word = buf_slice(&tokenizer->scratch);
     }
     return out->word.size > 0; /* only a backslash at the end of the text is empty */

@@ -19,8 +19,15 @@ struct slice word_take_piece(struct slice *text);
 /* The size of the Han character that a text begins with, or 0. */
 size_t word_han_size(struct slice text);
 
-/* Takes one Han character off a text that is not empty, or else everything before the next one. */
-struct slice word_take_chinese(struct slice *text);
+/* Takes one Han character off a text that is not empty, or else everything before the next one.
+ * With folds_width, a symbol is taken like a Han character. */
+struct slice word_take_chinese(struct slice *text, bool folds_width);
+
+/* Whether a text is the full-width form of an ASCII separator. */
+bool word_is_full_width_separator(struct slice text);
+
+/* Replaces the full-width letters and digits of a folded word with those of ASCII. */
+void word_fold_width(struct buf *word);
 
 /* Appends the text in lower case. */
 void word_fold(struct slice text, struct buf *out);
@@ -39,6 +46,9 @@ struct tokenizer {
     struct slice text;
     size_t offset;
     bool is_chinese;
+    /* Full-width characters count as those of ASCII. In Chinese text, each symbol is also a word.
+     */
+    bool folds_width;
     struct buf scratch;
     struct search_work *work; /* gets the steps, also within a huge word; may be NULL */
 };

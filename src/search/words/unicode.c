@@ -47,6 +47,11 @@ bool unicode_is_separator(uint32_t character)
     return (category_of(character) & SEPARATOR_CATEGORIES) != 0;
 }
 
+bool unicode_is_symbol(uint32_t character)
+{
+    return CATEGORY_NAMES[2 * (size_t)properties_of(character)->category] == 'S';
+}
+
 uint32_t unicode_lower(uint32_t character)
 {
     return character + (uint32_t)properties_of(character)->to_lower;

@@ -19,6 +19,9 @@ uint32_t category_find(struct slice name);
 /* Whether a character is a space, a control character, or punctuation other than a connector. */
 bool unicode_is_separator(uint32_t character);
 
+/* Whether a character is a symbol, such as a currency sign or an emoji. */
+bool unicode_is_symbol(uint32_t character);
+
 /* The simple lower case of a character, or the character itself. */
 uint32_t unicode_lower(uint32_t character);
 

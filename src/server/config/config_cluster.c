@@ -31,6 +31,8 @@ void config_show(const struct config *config, const struct cluster_options *clus
     if (cluster == NULL) {
         return;
     }
+    out->replica.search_dialect = (uint32_t)cluster->search_dialect;
+    out->replica.search_scorer = cluster->search_scorer;
     out->replica.limits = cluster->limits;
     out->replica.budgets = cluster->budgets;
     if (cluster->has_memory) {
@@ -43,6 +45,8 @@ void config_show(const struct config *config, const struct cluster_options *clus
         bool is_unset = offset == offsetof(struct config, replica.json_choice)
                             ? json_choice == JSON_CHOICE_UNSET
                             : offset == SAFE_EVICTION_OFFSET && !cluster->has_safe_eviction;
+        is_unset |= offset == offsetof(struct config, replica.search_dialect) &&
+                    !cluster->offers_search_defaults;
         bool is_unused = is_unset && config->origins[i].source == CONFIG_FROM_DEFAULT;
         if (is_of_cluster(i) && !is_unused &&
             !config_value_is_same(&config_table[i], config, out)) {

@@ -1,6 +1,7 @@
 /* config_table.c -- every directive there is: the options, what is accepted, and what is a fact. */
 
 #include "base/limits.h"
+#include "command/search/catalog.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "server/config/config_internal.h"
 

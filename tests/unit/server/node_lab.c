@@ -236,7 +236,7 @@ struct node *node_start_alone(const char *lines)
 {
     struct node *node = node_create("alone");
     node_start(node, lines);
-    const struct replica *replica = node->server.loop.replica;
+    struct replica *replica = node->server.loop.replica;
     /* A client that connects before the first users are applied has to log in. */
     TURN_UNTIL(replica_cluster_options(replica) != NULL && !replica_users(replica)->are_awaited);
     EXPECT_TEXT(node_call(node, "DEL nothing"), ":0\r\n");

@@ -77,6 +77,8 @@ UNIT_TEST(search_upkeep, an_index_that_an_old_shard_cannot_use_is_refused)
         shard_lab_expect(site, "FT.CREATE i LANGUAGE Chinese SCHEMA t TEXT",
                          "-ERR 'LANGUAGE chinese'");
     }
+    shard_lab_expect(0, "FT.CREATE i SCHEMA v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2",
+                     "-ERR 'INT8' is not");
     shard_lab_expect(0, "FT.CREATE i SCHEMA phonetic TEXT language TAG", "+OK");
     shard_lab_expect(0, "FT.ALTER i SCHEMA ADD t TEXT PHONETIC dm:en", "-ERR 'PHONETIC' is not");
     forward_lab_close();

@@ -257,7 +257,7 @@ UNIT_TEST(query, errors_name_their_position_or_cause)
         {"*=>[KNN 1 @v $v EF_RUNTIME 0]", NULL, "...Invalid value was given: `0` for EF_RUNTIME"},
         {"*=>[KNN 1 @f $v EF_RUNTIME 5]", NULL, "...applies only to HNSW"},
         {"*=>[KNN 1 @v $v EPSILON 1]", NULL, "...applies only to VECTOR_RANGE"},
-        {"*=>[KNN 1 @v $v RERANK 1]", NULL, "...Invalid option RERANK"},
+        {"*=>[KNN 1 @v $v RERANK 1]", NULL, "ERR RERANK is not supported..."},
         {"(*=>[KNN 1 @v $v]) x", NULL, "Syntax error at offset 2 near =>"},
         {"@v:[VECTOR_RANGE -1 $v]", NULL, "...negative radius..."},
         {0},

@@ -115,8 +115,14 @@ UNIT_TEST(schema, errors_name_their_cause)
         {"i TEMPORARY 5 SCHEMA a TAG", "ERR TEMPORARY is not supported..."},
         {"i SCHEMA a GEOSHAPE", "ERR GEOSHAPE is not supported..."},
         {"i SCHEMA a TEXT PHONETIC dm:xx", "...dm:en..."},
-        {"i SCHEMA v VECTOR SVS-VAMANA 6 " VECTOR, "ERR SVS-VAMANA is not supported..."},
-        {"i SCHEMA v VECTOR FLAT 2 TYPE uint8", "ERR UINT8 is not supported..."},
+        {"i SCHEMA v VECTOR HNSW 8 " VECTOR " COMPRESSION SQ8", "...use TYPE FLOAT16 or INT8"},
+        {"i SCHEMA v VECTOR HNSW 8 " VECTOR " RERANK TRUE", "ERR RERANK is not supported..."},
+        {"i SCHEMA v VECTOR HNSW 8 " VECTOR " REDUCE 2", "...for algorithm HNSW: REDUCE"},
+        {"i SCHEMA v VECTOR SVS-VAMANA 8 " VECTOR " M 4", "...for algorithm SVS-VAMANA: M"},
+        {"i SCHEMA v VECTOR SVS-VAMANA 8 " VECTOR " COMPRESSION zip", "...argument `zip`..."},
+        {"i SCHEMA v VECTOR SVS-VAMANA 8 " VECTOR " REDUCE 2", "REDUCE is irrelevant..."},
+        {"i SCHEMA v VECTOR SVS-VAMANA 8 " VECTOR " TRAINING_THRESHOLD 1024", "...irrelevant..."},
+        {"i SCHEMA v VECTOR SVS-VAMANA 8 " VECTOR " GRAPH_MAX_DEGREE 0", "...GRAPH_MAX_DEGREE..."},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         EXPECT_TEXT(create(rows[i][0]), rows[i][1]);
@@ -170,6 +176,29 @@ UNIT_TEST(schema, fields_and_keys_are_found)
     EXPECT_TEXT(describe(schema_decode(SLICE_LITERAL("\x09i"), &error), &error), "...is damaged");
 }
 
+UNIT_TEST(schema, vamana_becomes_hnsw)
+{
+    EXPECT_TEXT(create("i SCHEMA v VECTOR SVS-VAMANA 20 " VECTOR " GRAPH_MAX_DEGREE 40 "
+                       "CONSTRUCTION_WINDOW_SIZE 250 SEARCH_WINDOW_SIZE 30 EPSILON 0.5 "
+                       "COMPRESSION LeanVec4x8 REDUCE 2 TRAINING_THRESHOLD 2048"),
+                "... M 20 EF_CONSTRUCTION 250 EF_RUNTIME 30 EPSILON 0.5");
+}
+
+UNIT_TEST(schema, level_6_keeps_its_errors)
+{
+    static const char *const rows[][2] = {
+        {"i SCHEMA v VECTOR SVS-VAMANA 6 " VECTOR, "ERR SVS-VAMANA is not supported..."},
+        {"i SCHEMA v VECTOR FLAT 2 TYPE uint8", "ERR UINT8 is not supported..."},
+        {"i SCHEMA v VECTOR FLAT 2 TYPE BIT", "...use FLOAT32, FLOAT64, FLOAT16 or BFLOAT16"},
+        {"i SCHEMA a GEOSHAPE", "ERR GEOSHAPE is not supported by Quorum; leave it out"},
+        {"i TEMPORARY 5 SCHEMA a TAG", "ERR TEMPORARY is not supported by Quorum; leave it out"},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct search_error error = {""};
+        EXPECT_TEXT(describe(schema_parse_at(words_of(rows[i][0]), 6, &error), &error), rows[i][1]);
+    }
+}
+
 UNIT_TEST(schema, the_basic_grammar_gives_the_errors_of_level_5)
 {
     static const char *const rows[][2] = {
@@ -178,6 +207,6 @@ UNIT_TEST(schema, the_basic_grammar_gives_the_errors_of_level_5)
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct search_error error = {""};
-        EXPECT_TEXT(describe(schema_parse_basic(words_of(rows[i][0]), &error), &error), rows[i][1]);
+        EXPECT_TEXT(describe(schema_parse_at(words_of(rows[i][0]), 5, &error), &error), rows[i][1]);
     }
 }

@@ -61,6 +61,26 @@ UNIT_TEST(vector_kernel, every_set_agrees_with_the_scalar_one)
     }
 }
 
+UNIT_TEST(vector_kernel, the_largest_sums_of_integers_are_exact)
+{
+    static uint8_t low[SCHEMA_DIMENSION_MAX], high[SCHEMA_DIMENSION_MAX];
+    const struct kernel_set *sets[KERNEL_SETS_MAX];
+    const uint32_t count = kernel_sets_list(sets);
+    for (enum vector_element element = VECTOR_INT8; element <= VECTOR_UINT8; element++) {
+        const int least = element == VECTOR_INT8 ? -128 : 0;
+        memset(low, least, sizeof(low));
+        memset(high, least + 255, sizeof(high));
+        for (uint32_t i = 0; i < count; i++) {
+            for (size_t size = sizeof(low) - 65; size <= sizeof(low); size += 13) {
+                CU_ASSERT(sets[i]->squares[element](low, high, size, INFINITY) ==
+                          255.0 * 255 * (double)size);
+                CU_ASSERT(sets[i]->products[element](low, high, size, INFINITY) ==
+                          least * (least + 255) * (double)size);
+            }
+        }
+    }
+}
+
 UNIT_TEST(vector_kernel, the_widest_set_comes_first)
 {
     const struct kernel_set *sets[KERNEL_SETS_MAX];
