@@ -156,9 +156,9 @@ def test_unsupported_indexes_are_named(client, load):
     client.ask("FT.ALIASADD", "taken", "old")
     assert "--force removes nothing" in load(data, "--force", status=1)
     output = load(data, status=1)
-    for cause in "GEOSHAPE", "INT8", "TEMPORARY", "as an alias":
+    for cause in "GEOSHAPE", "TEMPORARY", "as an alias":
         assert cause in output
-    assert names(client) == "chinese old sounds synonyms" and client.ask("GET", "a") == b"v"
+    assert names(client) == "bytes chinese old sounds synonyms" and client.ask("GET", "a") == b"v"
     assert client.ask("FT.SYNDUMP", "synonyms") == [b"boy", [b"group"]]
     assert "1 search indexes of version 28" in load(rdb(indexes(index("later"), version=28)), status=1)
 

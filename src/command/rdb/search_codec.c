@@ -133,12 +133,9 @@ static void get_vector(struct reading *reading, struct vector_options *out)
         get_vamana(reader, out);
         algorithm = VECTOR_HNSW;
     }
-    refuse_if(reading, element == ELEMENT_INT8, "INT8");
-    refuse_if(reading, element == ELEMENT_UINT8, "UINT8");
     if (module_require(
-            reader, algorithm <= VECTOR_HNSW && element <= ELEMENT_UINT8 && metric <= VECTOR_COSINE,
-            "a vector field has an unknown algorithm, type or metric") &&
-        element <= VECTOR_FLOAT16) {
+            reader, algorithm <= VECTOR_HNSW && element <= VECTOR_UINT8 && metric <= VECTOR_COSINE,
+            "a vector field has an unknown algorithm, type or metric")) {
         out->algorithm = (enum vector_algorithm)algorithm;
         out->element = (enum vector_element)element;
         out->metric = (enum vector_metric)metric;

@@ -44,8 +44,6 @@ enum {
     /* A graph with a buffer in front of it. */
     ALGORITHM_TIERED = 2,
     ALGORITHM_VAMANA = 3,
-    ELEMENT_INT8 = 4,
-    ELEMENT_UINT8 = 5,
     NARROW_TEXT_FIELDS_MAX = 32,
     NO_TEXT_ID = 0xffff,
     NO_TIMEOUT = -1000,
