@@ -93,6 +93,14 @@ bool extended_add(struct extended a, struct extended b, struct extended *out)
     return true;
 }
 
+bool extended_is_less(struct extended a, struct extended b)
+{
+    struct extended difference = a; /* which has the right sign if the subtraction overflows */
+    b.is_negative = !b.is_negative;
+    (void)extended_add(a, b, &difference);
+    return difference.is_negative && difference.mantissa != 0;
+}
+
 struct extended extended_multiply(struct extended value, uint32_t factor)
 {
     struct float_number product = {.is_infinite = value.is_infinite};

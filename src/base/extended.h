@@ -31,6 +31,15 @@ struct extended extended_of_double(double value);
 /* The sum to the nearest; false, and out is untouched: it is infinite or no number. */
 bool extended_add(struct extended a, struct extended b, struct extended *out);
 
+/* Whether one finite number is below another. */
+bool extended_is_less(struct extended a, struct extended b);
+
+/* The finite number of the largest magnitude. */
+static inline struct extended extended_largest(bool is_negative)
+{
+    return (struct extended){.mantissa = UINT64_MAX, .exponent = 16320, .is_negative = is_negative};
+}
+
 /* The product to the nearest, perhaps an infinity. */
 struct extended extended_multiply(struct extended value, uint32_t factor);
 

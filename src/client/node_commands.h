@@ -59,6 +59,7 @@ node_command node_latency_doctor, node_latency_graph, node_latency_histogram, no
     node_latency_latest, node_latency_reset;
 
 /* slow_log.c */
+node_command node_hotkeys_get, node_hotkeys_reset, node_hotkeys_start, node_hotkeys_stop;
 node_command node_slowlog_get, node_slowlog_len, node_slowlog_reset;
 
 /* node_pubsub.c */

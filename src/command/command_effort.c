@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "command/command_extent.h"
 #include "command/command_support.h"
+#include "command/list_move.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_peek.h"
@@ -189,6 +190,9 @@ static uint64_t weigh_options(const struct command_context *context)
     case COMMAND_SRANDMEMBER:
     case COMMAND_ZRANDMEMBER:
         return weigh_random(context);
+    case COMMAND_LMOVEM:
+    case COMMAND_BLMOVEM:
+        return share(measure_key(context, 1), list_move_of(context).count);
     case COMMAND_HSCAN:
     case COMMAND_SSCAN:
     case COMMAND_ZSCAN:

@@ -2,16 +2,19 @@
 #include "command/command_events.h"
 
 #include "base/assert.h"
+#include "base/level.h"
+#include "kv/keyspace/keyspace_peek.h"
 
 /* In the order of CONFIG GET. */
 static const struct {
     char letter;
     uint32_t class;
-} letters[] = {{'g', NOTIFY_GENERIC},  {'$', NOTIFY_STRING},   {'l', NOTIFY_LIST},
-               {'s', NOTIFY_SET},      {'h', NOTIFY_HASH},     {'z', NOTIFY_ZSET},
-               {'x', NOTIFY_EXPIRED},  {'e', NOTIFY_EVICTED},  {'t', NOTIFY_STREAM},
-               {'d', NOTIFY_MODULE},   {'n', NOTIFY_NEW},      {'A', NOTIFY_ALL},
-               {'K', NOTIFY_KEYSPACE}, {'E', NOTIFY_KEYEVENT}, {'m', NOTIFY_KEY_MISS}};
+} letters[] = {{'g', NOTIFY_GENERIC},     {'$', NOTIFY_STRING},       {'l', NOTIFY_LIST},
+               {'s', NOTIFY_SET},         {'h', NOTIFY_HASH},         {'z', NOTIFY_ZSET},
+               {'x', NOTIFY_EXPIRED},     {'e', NOTIFY_EVICTED},      {'t', NOTIFY_STREAM},
+               {'d', NOTIFY_MODULE},      {'n', NOTIFY_NEW},          {'A', NOTIFY_ALL},
+               {'o', NOTIFY_OVERWRITTEN}, {'c', NOTIFY_TYPE_CHANGED}, {'K', NOTIFY_KEYSPACE},
+               {'E', NOTIFY_KEYEVENT},    {'m', NOTIFY_KEY_MISS}};
 /* The tape is read only when a command ends, and a script can make events without end. */
 enum { TAPE_BYTES_MAX = 128 * 1024 * 1024 };
 
@@ -72,6 +75,48 @@ void command_notify(struct command_context *context, uint32_t class, const char 
                     struct slice key)
 {
     command_notify_in(context, class, name, context->database, key);
+}
+
+struct overwrite command_find_overwrite(const struct command_context *context, uint32_t database,
+                                        struct slice key, enum value_type type)
+{
+    struct overwrite overwrite = {0, database, key};
+    if (context->events == NULL ||
+        (context->events->wanted & (NOTIFY_OVERWRITTEN | NOTIFY_TYPE_CHANGED)) == 0 ||
+        keyspace_level(context->keyspace) < LEVEL_SMALL_COMMANDS) {
+        return overwrite;
+    }
+    const struct item *item = keyspace_peek(context->keyspace, database, key);
+    if (item != NULL) {
+        const struct command_events *events = context->events;
+        const enum value_type old = events->find_type == NULL
+                                        ? keyspace_item_type(item)
+                                        : events->find_type(events->context, database, item);
+        overwrite.classes = NOTIFY_OVERWRITTEN | (old != type ? NOTIFY_TYPE_CHANGED : 0);
+    }
+    return overwrite;
+}
+
+void command_notify_overwrite(struct command_context *context, const struct overwrite *overwrite)
+{
+    if ((overwrite->classes & NOTIFY_OVERWRITTEN) != 0) {
+        command_notify_in(context, NOTIFY_OVERWRITTEN, "overwritten", overwrite->database,
+                          overwrite->key);
+    }
+    if ((overwrite->classes & NOTIFY_TYPE_CHANGED) != 0) {
+        command_notify_in(context, NOTIFY_TYPE_CHANGED, "type_changed", overwrite->database,
+                          overwrite->key);
+    }
+}
+
+void command_announce_overwrite(struct command_context *context, struct slice key,
+                                enum value_type type)
+{
+    if (context->events != NULL) {
+        const struct overwrite overwrite =
+            command_find_overwrite(context, context->database, key, type);
+        command_notify_overwrite(context, &overwrite);
+    }
 }
 
 void command_signal_ready(struct command_context *context, struct slice key)

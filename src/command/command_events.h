@@ -13,20 +13,22 @@
 #include "command/command.h"
 
 /* Classes, one bit each, by the letters of notify-keyspace-events. */
-#define NOTIFY_KEYSPACE (1u << 0)  /* K */
-#define NOTIFY_KEYEVENT (1u << 1)  /* E */
-#define NOTIFY_GENERIC (1u << 2)   /* g */
-#define NOTIFY_STRING (1u << 3)    /* $ */
-#define NOTIFY_LIST (1u << 4)      /* l */
-#define NOTIFY_SET (1u << 5)       /* s */
-#define NOTIFY_HASH (1u << 6)      /* h */
-#define NOTIFY_ZSET (1u << 7)      /* z */
-#define NOTIFY_EXPIRED (1u << 8)   /* x */
-#define NOTIFY_EVICTED (1u << 9)   /* e */
-#define NOTIFY_STREAM (1u << 10)   /* t */
-#define NOTIFY_KEY_MISS (1u << 11) /* m */
-#define NOTIFY_MODULE (1u << 12)   /* d */
-#define NOTIFY_NEW (1u << 13)      /* n */
+#define NOTIFY_KEYSPACE (1u << 0)      /* K */
+#define NOTIFY_KEYEVENT (1u << 1)      /* E */
+#define NOTIFY_GENERIC (1u << 2)       /* g */
+#define NOTIFY_STRING (1u << 3)        /* $ */
+#define NOTIFY_LIST (1u << 4)          /* l */
+#define NOTIFY_SET (1u << 5)           /* s */
+#define NOTIFY_HASH (1u << 6)          /* h */
+#define NOTIFY_ZSET (1u << 7)          /* z */
+#define NOTIFY_EXPIRED (1u << 8)       /* x */
+#define NOTIFY_EVICTED (1u << 9)       /* e */
+#define NOTIFY_STREAM (1u << 10)       /* t */
+#define NOTIFY_KEY_MISS (1u << 11)     /* m */
+#define NOTIFY_MODULE (1u << 12)       /* d */
+#define NOTIFY_NEW (1u << 13)          /* n */
+#define NOTIFY_OVERWRITTEN (1u << 14)  /* o */
+#define NOTIFY_TYPE_CHANGED (1u << 15) /* c */
 /* Not a class of Redis's: a list or sorted set came to be or grew. */
 #define NOTIFY_READY (1u << 30)
 /* Nor is this: all keys of a database may be other ones now. */
@@ -41,6 +43,9 @@
     (NOTIFY_GENERIC | NOTIFY_STRING | NOTIFY_LIST | NOTIFY_SET | NOTIFY_HASH | NOTIFY_ZSET |       \
      NOTIFY_EXPIRED | NOTIFY_EVICTED | NOTIFY_STREAM | NOTIFY_MODULE)
 
+/* The classes of changes to keys, which includes those that A leaves out. */
+#define NOTIFY_WRITES (NOTIFY_ALL | NOTIFY_NEW | NOTIFY_OVERWRITTEN | NOTIFY_TYPE_CHANGED)
+
 /* Reads the letters of notify-keyspace-events; false, with *out untouched, for another one. */
 bool command_events_parse_classes(struct slice letters, uint32_t *out);
 
@@ -54,6 +59,8 @@ struct command_events {
     bool has_overflowed; /* one command made too many events, and the rest is missing */
     /* How many on this node would get a message to a channel. */
     uint64_t (*count_receivers)(void *context, bool is_sharded, struct slice channel);
+    /* The type of a key whose item may be a placeholder; NULL: every item has its real type. */
+    enum value_type (*find_type)(void *context, uint32_t database, const struct item *item);
     void *context;
 };
 
@@ -69,6 +76,22 @@ void command_notify(struct command_context *context, uint32_t class, const char 
                     struct slice key);
 void command_notify_in(struct command_context *context, uint32_t class, const char *name,
                        uint32_t database, struct slice key);
+
+/* The events "overwritten" and "type_changed", of a key whose whole value is replaced. */
+struct overwrite {
+    uint32_t classes; /* 0: the key is new, or nobody listens */
+    uint32_t database;
+    struct slice key;
+};
+
+/* Call it before the key gets a value of this type. */
+struct overwrite command_find_overwrite(const struct command_context *context, uint32_t database,
+                                        struct slice key, enum value_type type);
+void command_notify_overwrite(struct command_context *context, const struct overwrite *overwrite);
+
+/* Calls both, for a command that reports these events before its own. */
+void command_announce_overwrite(struct command_context *context, struct slice key,
+                                enum value_type type);
 
 /* Tells that what is at key may be a list or sorted set that has new elements, in the context's
  * database or in another one. */

@@ -252,3 +252,29 @@ void command_store(struct command_context *context, uint32_t argument, const str
     keyspace_set(context->keyspace, context->database, context->arguments[argument], value,
                  expiry_ms);
 }
+
+void command_store_result(struct command_context *context, uint32_t argument,
+                          struct container *result, const char *event)
+{
+    const struct slice key = context->arguments[argument];
+    const enum value_type type = result->type;
+    const int64_t count = (int64_t)container_count(result);
+    (void)keyspace_lookup_write(context->keyspace, context->database, key);
+    if (count > 0) {
+        command_announce_overwrite(context, key, type);
+        keyspace_set_container(context->keyspace, context->database, key, result, KEYSPACE_NEVER);
+        if (type == VALUE_TYPE_SET) {
+            command_notify(context, NOTIFY_SET, event, key);
+        } else {
+            command_notify(context, type == VALUE_TYPE_LIST ? NOTIFY_LIST : NOTIFY_ZSET, event,
+                           key);
+            command_signal_ready(context, key);
+        }
+    } else {
+        container_free(result);
+        if (keyspace_delete(context->keyspace, context->database, key)) {
+            command_notify(context, NOTIFY_GENERIC, "del", key);
+        }
+    }
+    reply_integer(context->reply, count);
+}

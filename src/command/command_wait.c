@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/extended.h"
+#include "command/list_move.h"
 #include "command/stream/stream_read.h"
 #include "wire/reply.h"
 
@@ -26,6 +27,19 @@ bool command_read_timeout(struct command_context *context, uint32_t argument, in
     return true;
 }
 
+bool command_read_move(struct command_context *context, struct list_move *out)
+{
+    int64_t timeout_ms = 0;
+    const char *error =
+        list_move_parse(context->command, context->arguments, context->arguments_count, out);
+    if (error != NULL) {
+        reply_error(context->reply, error);
+        return false;
+    }
+    return (context->command->flags & COMMAND_FLAG_BLOCKING) == 0 ||
+           command_read_timeout(context, out->timeout, &timeout_ms);
+}
+
 /* The commands whose keys are counted by an argument, behind the timeout. */
 static bool has_counted_keys(const struct command *command)
 {
@@ -34,7 +48,7 @@ static bool has_counted_keys(const struct command *command)
 
 static bool has_destination(const struct command *command)
 {
-    return command->id == COMMAND_BLMOVE || command->id == COMMAND_BRPOPLPUSH;
+    return command->across == ACROSS_LIST_MOVE;
 }
 
 static bool reads_streams(const struct command *command)
@@ -70,8 +84,15 @@ bool command_wait_read(const struct command *command, const struct slice *argume
     if (reads_streams(command)) {
         return read_streams(command, arguments, arguments_count, out);
     }
-    *out = (struct command_wait){.claim_ms = -1};
+    *out = (struct command_wait){.elements_min = 1, .claim_ms = -1};
     bool is_counted = has_counted_keys(command);
+    uint32_t timeout = is_counted ? 1 : arguments_count - 1;
+    if (has_destination(command)) {
+        struct list_move move;
+        (void)list_move_parse(command, arguments, arguments_count, &move);
+        out->elements_min = move.count_min;
+        timeout = move.timeout;
+    }
     bool is_zset = command->id == COMMAND_BZMPOP || command->id == COMMAND_BZPOPMAX ||
                    command->id == COMMAND_BZPOPMIN;
     int64_t keys = has_destination(command) ? 1 : (int64_t)arguments_count - 2;
@@ -85,7 +106,7 @@ bool command_wait_read(const struct command *command, const struct slice *argume
     out->keys_count = (uint32_t)keys;
     out->type = is_zset ? VALUE_TYPE_ZSET : VALUE_TYPE_LIST;
     struct extended seconds;
-    return extended_parse(arguments[is_counted ? 1 : arguments_count - 1], &seconds) &&
+    return extended_parse(arguments[timeout], &seconds) &&
            to_milliseconds(seconds, &out->timeout_ms);
 }
 

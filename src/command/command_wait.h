@@ -13,21 +13,28 @@
 #include "command/command.h"
 #include "kv/value.h"
 
+struct list_move;
+
 /* What a client waits for. */
 struct command_wait {
     uint32_t keys_first; /* argument */
     uint32_t keys_count;
-    enum value_type type; /* of the keys to be popped or read from */
-    int64_t timeout_ms;   /* 0: none */
-    uint32_t group;       /* argument of XREADGROUP, the name; else 0 */
-    uint64_t count_max;   /* entries that XREADGROUP takes; 0: all */
-    int64_t claim_ms;     /* it also claims those that have been idle for so long; -1: none */
+    enum value_type type;  /* of the keys to be popped or read from */
+    int64_t timeout_ms;    /* 0: none */
+    uint64_t elements_min; /* a list or sorted set with fewer elements does not end the wait */
+    uint32_t group;        /* argument of XREADGROUP, the name; else 0 */
+    uint64_t count_max;    /* entries that XREADGROUP takes; 0: all */
+    int64_t claim_ms;      /* it also claims those that have been idle for so long; -1: none */
 };
 
 /* Reads a timeout in seconds, with a fraction: "ERR timeout is not a float or out of range", "ERR
  * timeout is negative" (also for one that is too large, as in Redis 7.0). */
 MUST_CHECK bool command_read_timeout(struct command_context *context, uint32_t argument,
                                      int64_t *timeout_ms);
+
+/* Reads the arguments of a move between lists, with its timeout. False: it has replied with an
+ * error. */
+MUST_CHECK bool command_read_move(struct command_context *context, struct list_move *out);
 
 /* Reads the arguments of a command with COMMAND_FLAG_BLOCKING; false: it does not wait, for its
  * handler refuses them, or XREAD without BLOCK. It may refuse others, too: what comes behind the

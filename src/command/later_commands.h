@@ -14,6 +14,12 @@ static inline bool command_knows_later(const struct command_context *context)
     return keyspace_level(context->keyspace) >= LEVEL_LATER_COMMANDS;
 }
 
+/* Whether the options that came with LEVEL_SMALL_COMMANDS are known. */
+static inline bool command_knows_small_options(const struct command_context *context)
+{
+    return keyspace_level(context->keyspace) >= LEVEL_SMALL_COMMANDS;
+}
+
 /* Whether a command follows Redis 7.4 where that differs from 7.0. */
 static inline bool command_follows_7_4(const struct command_context *context)
 {

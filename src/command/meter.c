@@ -1,6 +1,7 @@
 /* meter.c -- see meter.h. */
 #include "command/meter.h"
 
+#include "command/command_modules.h"
 #include "kv/keyspace/keyspace_watcher.h"
 #include <inttypes.h>
 
@@ -464,7 +465,7 @@ static uint64_t count_reply_steps(const struct reply *reply)
 static void run_handler(struct command_context *context)
 {
     const struct command *command = context->command;
-    if ((command->level < LEVEL_MODULE_TYPES || command->first_key == 0) &&
+    if ((command_module(command) == NULL || command->first_key == 0) &&
         command->id != COMMAND_COPY && command->id != COMMAND_DUMP &&
         command->id != COMMAND_RESTORE && command->id != COMMAND_RANDOMKEY) {
         command->handler(context);

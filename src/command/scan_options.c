@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "base/glob.h"
 #include "base/level.h"
+#include "command/later_commands.h"
 #include "command/listed.h"
 #include "command/meter.h"
 #include "kv/types/hash_table.h"
@@ -49,7 +50,9 @@ bool scan_read_options(struct command_context *context, uint32_t first_option, b
 {
     for (uint32_t i = first_option; i < context->arguments_count; i += 2) {
         struct slice word = context->arguments[i];
-        if (context->command->id == COMMAND_HSCAN && slice_is_word(word, "novalues")) {
+        if ((context->command->id == COMMAND_HSCAN && slice_is_word(word, "novalues")) ||
+            (context->command->id == COMMAND_ZSCAN && slice_is_word(word, "noscores") &&
+             command_knows_small_options(context))) {
             out->is_without_values = true;
             i--; /* it has no value */
             continue;

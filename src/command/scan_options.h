@@ -15,7 +15,7 @@ struct scan_options {
     struct slice pattern;
     bool matches_all; /* no MATCH, or one of "*" */
     bool has_type;
-    bool is_without_values; /* NOVALUES, of HSCAN */
+    bool is_without_values; /* NOVALUES of HSCAN, or NOSCORES of ZSCAN */
     struct slice type_name;
 };
 

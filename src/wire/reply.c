@@ -251,7 +251,7 @@ void reply_bulk_integer(struct reply *reply, int64_t value)
     (void)append_short_frame(reply, number_format_uint64((uint64_t)value, (char *)digits));
 }
 
-static void reply_decimal(struct reply *reply, struct slice digits)
+void reply_decimal(struct reply *reply, struct slice digits)
 {
     if (reply->protocol == REPLY_RESP2) {
         reply_bulk(reply, digits);

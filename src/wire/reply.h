@@ -60,6 +60,8 @@ void reply_double(struct reply *reply, double value);
 void reply_plain_double(struct reply *reply, double value);
 /* A double with the fewest digits, as later versions of Redis print it. */
 void reply_shortest_double(struct reply *reply, double value);
+/* A double whose digits the caller has written. */
+void reply_decimal(struct reply *reply, struct slice digits);
 /* RESP3 "#t"/"#f", RESP2 :1/:0. */
 void reply_boolean(struct reply *reply, bool value);
 /* RESP3 "=", RESP2 a bulk string; format is three characters, as "txt". */

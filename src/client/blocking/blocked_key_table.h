@@ -48,7 +48,7 @@ struct blocked_place {
     struct blocked_client *client;
     struct blocked_key *key;
     uint32_t argument;    /* the first of the client's arguments that names the key */
-    uint64_t seen_events; /* the key's event count when a stream reader last found nothing */
+    uint64_t seen_events; /* the key's event count when the client last found too little */
     uint64_t tried_ms;    /* when the client last tried here, or was parked */
 };
 

@@ -218,7 +218,12 @@ void blocked_note_supply(const struct blocked_client *client, bool has_taken)
     struct blocked_key *key = client->tried->key;
     struct blocked_supply *supply = supply_of(key, client->wait.type);
     if (client->wait.type != VALUE_TYPE_STREAM) {
-        if (key->events == client->tried_events && !has_taken) {
+        if (!has_taken && client->wait.elements_min > 1) { /* The list may serve other clients. */
+            client->tried->seen_events = client->tried_events;
+            if (key->events == client->tried_events) {
+                supply->count = min_u64(supply->count, client->wait.elements_min - 1);
+            }
+        } else if (key->events == client->tried_events && !has_taken) {
             *supply = (struct blocked_supply){.count = 0};
         } else if (key->events == client->tried_events && !supply->is_unsure) {
             supply->count = minus_u64(supply->count, 1);
@@ -293,6 +298,16 @@ bool blocked_let_go_first(struct session *session, const struct command_context 
     return blocked->tries > tries_before;
 }
 
+/* Whether a key may have enough elements for a client, after this many tries have taken one. */
+static bool may_supply(const struct blocked_place *place, uint32_t tries)
+{
+    const struct command_wait *wait = &place->client->wait;
+    const struct blocked_supply *supply = supply_of(place->key, wait->type);
+    return wait->type != VALUE_TYPE_STREAM && tries < supply->count &&
+           (supply->count - tries >= wait->elements_min ||
+            (supply->is_unsure && place->seen_events != place->key->events));
+}
+
 /* A try an element, for the first in the queue. */
 static void try_key(struct executor *executor, struct blocked_key *key)
 {
@@ -315,12 +330,10 @@ static void try_key(struct executor *executor, struct blocked_key *key)
     for (struct list *link = key->places.next; link != &key->places && elements > 0;
          link = link->next) {
         struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
-        const enum value_type type = place->client->wait.type;
         if (place->client->state == BLOCKED_PARKED && key->tries - doubtful >= elements) {
             break;
         }
-        if (place->client->state == BLOCKED_PARKED && type != VALUE_TYPE_STREAM &&
-            key->tries - doubtful < supply_of(key, type)->count) {
+        if (place->client->state == BLOCKED_PARKED && may_supply(place, key->tries - doubtful)) {
             blocked_try(place);
         }
         doubtful += place->client->tried == place && place->client->is_doubtful;

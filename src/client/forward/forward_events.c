@@ -18,7 +18,7 @@ enum { LOOK_MS = 1000 };
 
 #define TRACKING_CLASSES (NOTIFY_CHANGED | NOTIFY_ALL_READY)
 /* Misses travel in the traces of calls, because reads have no place in the log. */
-#define NOTIFICATION_CLASSES (NOTIFY_ALL | NOTIFY_NEW)
+#define NOTIFICATION_CLASSES NOTIFY_WRITES
 
 static bool is_sharded(const struct executor *executor)
 {

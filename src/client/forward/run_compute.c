@@ -203,8 +203,9 @@ enum run_progress run_compute(struct run *run)
     struct computing computing = {
         run, forward_decode(run->session->executor, forward_item_command(forwarding, 0))};
     const struct across_host host = host_of(&computing);
+    struct reply form = {.protocol = run->session->reply.protocol};
     struct command_context given =
-        run_context(forward_item_at(forwarding, 0)->command, computing.arguments, NULL, NULL);
+        run_context(forward_item_at(forwarding, 0)->command, computing.arguments, NULL, &form);
     given.keyspace = replica_keyspace(run->replica);
     if (given.command->across == ACROSS_POP) {
         compute_pop(&computing, &given);

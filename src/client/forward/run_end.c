@@ -46,7 +46,9 @@ static void end_item(const struct run *run, size_t at, enum request_state state,
     item->shard = SHARD_NONE;
     if (answer != NULL && run->form == RUN_DIRECT) {
         item->token = run->is_pipeline ? answer->token : run->token;
-        item->took_us = answer->took_us / max_u64(share->count, 1);
+        /* Some commands get the remainder, or those below a microsecond would add up to 0. */
+        const uint64_t count = max_u64(share->count, 1);
+        item->took_us = (answer->took_us + at % count) / count;
         item->shard = share->shard;
         item->index = run_shown_index(run, answer);
     } else if (at == 0 && forwarding->tries.since_us != 0) { /* the slow log shows the waiting */

@@ -6,6 +6,7 @@
 #include "client/forward/run_lend.h"
 #include "command/across/across.h"
 #include "command/command_slots.h"
+#include "command/list_move.h"
 #include "replica/apply/run.h"
 #include "wire/reply_reader.h"
 
@@ -186,7 +187,8 @@ static void plan_source_check(struct run *run, const struct command *command,
     call_key_put(&share->keys,
                  &(struct call_key){.database = arguments->database, .name = arguments->slices[1]});
     if (!run->has_reply) {
-        reply_null(&reply);
+        const struct list_move move = list_move_of(&given);
+        list_move_reply_nothing(&move, &reply);
         run_add_local_step(run, buf_slice(&run->reply));
     }
 }
@@ -259,7 +261,8 @@ void run_pop_note_reply(const struct run *run)
     const struct forward_item *item = forward_item_at(run->session->forwarding, 0);
     const struct slice reply = buf_slice(&run->reply);
     struct slice rest = reply;
-    const bool names_key = !reply_is_null(reply) && reply_take(&rest).kind == REPLY_KIND_ARRAY;
+    const bool names_key = item->command->across == ACROSS_POP && !reply_is_null(reply) &&
+                           reply_take(&rest).kind == REPLY_KIND_ARRAY;
     const struct slice key = names_key ? reply_take(&rest).text : SLICE_LITERAL("");
     const struct pop_survey survey = survey_pop(run->session, &key);
     if (item->was_shown || !survey.is_spread || reply_is_error(reply, "")) {

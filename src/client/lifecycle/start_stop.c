@@ -34,6 +34,7 @@
 #include "client/shard/script_sharing.h"
 #include "client/shard/survey.h"
 #include "client/stats/client_stats.h"
+#include "client/stats/hot_keys.h"
 #include "client/stats/latency.h"
 #include "client/stats/slow_log.h"
 #include "replica/apply/work.h"
@@ -158,6 +159,7 @@ static void deinit(struct executor *executor)
     script_spans_clear(executor->spans);
     held_news_deinit(executor->held_news);
     trace_deinit(executor->trace);
+    hot_keys_clear(executor);
     slow_log_deinit(executor->slow_log);
     acl_log_deinit(executor->acl_log);
     audit_deinit(executor->audit);

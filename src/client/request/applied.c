@@ -40,6 +40,7 @@
 #include "client/shard/shard_news.h"
 #include "client/stall_news.h"
 #include "client/stats/client_stats.h"
+#include "client/stats/hot_keys.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "command/command_search.h"
@@ -407,6 +408,7 @@ static bool end_turn(void *context)
     has_more = script_renewals_turn(executor->renewals, executor->replica) || has_more;
     if (executor_sample(executor)) {
         audit_sample(executor);
+        hot_keys_check_duration(executor);
     }
     sentinel_turn(executor);
     fanout_end_turn(executor);

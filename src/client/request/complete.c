@@ -8,6 +8,7 @@
 #include "client/scripting/script_calls.h"
 #include "client/scripting/script_spans.h"
 #include "client/stats/client_stats.h"
+#include "client/stats/hot_keys.h"
 #include "client/stats/monitor.h"
 #include "client/transaction.h"
 #include "wire/reply_reader.h"
@@ -17,10 +18,15 @@ static bool has_run(const struct completion *done)
     return done->state == REQUEST_RAN || done->state == REQUEST_REPEATED;
 }
 
+static bool is_exec_run(const struct command_context *run)
+{
+    return run->command->id == COMMAND_EXEC;
+}
+
 /* EXEC's other arguments are ours. */
 static uint32_t count_shown_arguments(const struct command_context *run)
 {
-    return run->command->id == COMMAND_EXEC ? 1 : run->arguments_count;
+    return is_exec_run(run) ? 1 : run->arguments_count;
 }
 
 /* ---- What operators see ---- */
@@ -38,9 +44,19 @@ static void report_run(struct session *session, const struct completion *done)
     }
     executor_count_run(executor, run, done->reply_start, done->took_us);
     if (!list_is_empty(&executor->monitors)) { /* an EXEC may have selected another database */
-        bool has_parts = run->command->id == COMMAND_EXEC && done->transport != TRANSPORT_NODE;
+        bool has_parts = is_exec_run(run) && done->transport != TRANSPORT_NODE;
         monitor_show(session, run->command, has_parts ? executor->exec_database : run->database,
                      run->arguments, count_shown_arguments(run));
+    }
+}
+
+/* The parts of an EXEC count instead of it. */
+static void rank_keys(struct executor *executor, const struct completion *done)
+{
+    const struct command_context *run = done->run;
+    if (has_run(done) && !is_exec_run(run)) {
+        hot_keys_note(executor, run, done->spread.shards == 0 ? done->took_us : 0,
+                      request_reply(done).size);
     }
 }
 
@@ -80,7 +96,7 @@ static void audit(const struct session *session, const struct completion *done)
         return;
     }
     /* The commands of an EXEC have their own lines, unless nobody knows what became of them. */
-    bool hides_arguments = run->command->id == COMMAND_EXEC && !has_run(done);
+    bool hides_arguments = is_exec_run(run) && !has_run(done);
     audit_note_run(session, run,
                    (struct audit_act){.arguments = hides_arguments ? NULL : run->arguments,
                                       .via = done->is_part ? "exec" : NULL,
@@ -139,6 +155,9 @@ bool request_complete(struct session *session, const struct completion *done)
         slow_log_note_spread(session, run, count_shown_arguments(run), done->spread);
     } else if (done->state >= REQUEST_REFUSED) {
         report_failure(session->executor, done);
+    }
+    if (session->executor->stats->hot_keys != NULL) {
+        rank_keys(session->executor, done);
     }
     audit(session, done);
     if (done->is_part) {

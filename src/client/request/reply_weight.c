@@ -8,6 +8,7 @@
 #include "client/executor_internal.h"
 #include "client/transaction.h"
 #include "command/command_keys.h"
+#include "command/list_move.h"
 #include "kv/keyspace/keyspace_peek.h"
 
 static uint64_t weigh_key(const struct session *session, uint32_t database, struct slice key,
@@ -108,7 +109,10 @@ static uint64_t weigh_write(const struct session *session, const struct command 
         return weigh_elements(session, database, arguments[1], count > 2 ? &arguments[2] : NULL);
     }
     if (command->across == ACROSS_LIST_MOVE) {
-        return weigh_elements(session, database, arguments[1], NULL);
+        struct list_move move;
+        (void)list_move_parse(command, arguments, count, &move);
+        return weigh_elements(session, database, arguments[1],
+                              move.count > 1 ? &arguments[count - 2] : NULL);
     }
     if (command->across == ACROSS_POP) {
         return weigh_first_elements(session, command, database, arguments, count);

@@ -40,6 +40,7 @@ struct client_stats {
     uint64_t sampled_commands;
     struct traffic_sample traffic;
     struct lifetime lifetime;
+    struct hot_keys *hot_keys; /* hot_keys.h; NULL before HOTKEYS START and after HOTKEYS RESET */
 };
 
 /* INFO's used_memory: what was allocated at the start and what the keyspace takes; and notes the

@@ -74,7 +74,8 @@ struct across_host {
 };
 
 /* First the looks, and then what follows from their replies. across_find_layout must have accepted
- * the command. For across_compute, given also has a keyspace at the cluster's feature level. */
+ * the command. For across_compute, given also has a keyspace at the cluster's feature level, and a
+ * reply that names the client's protocol. */
 void across_look(const struct across_host *host, const struct command_context *given);
 void across_compute(const struct across_host *host, const struct command_context *given);
 

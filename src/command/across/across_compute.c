@@ -6,7 +6,9 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "command/collection/list_support.h"
+#include "base/min_max.h"
+#include "base/number.h"
+#include "command/list_move.h"
 #include "command/stream/stream_read.h"
 #include "wire/reply_reader.h"
 
@@ -23,42 +25,92 @@ static bool is_zero(struct slice reply)
 
 /* ---- LMOVE and its relatives ---- */
 
-struct ends {
-    bool from_head;
-    bool to_head;
-};
+/* The push of a move between shards has to fit into one log entry. */
+enum { MOVED_ELEMENTS_MAX = 100000, MOVED_BYTES_MAX = 8 * 1024 * 1024 };
 
-static struct ends find_ends(const struct command_context *given)
-{
-    struct command_context context = *given;
-    struct ends ends;
-    bool is_valid = command_read_move(&context, &ends.from_head, &ends.to_head);
-    ASSERT(is_valid);
-    return ends;
-}
+#define MOVE_TOO_LARGE                                                                             \
+    "ERR a move between shards is limited to 100000 elements and 8 MB, and nothing was moved. "    \
+    "Use a smaller count, or give both lists the same hash tag"
 
+/* A single element needs only the ends of the lists, which lending provides without a round. */
 static void look_lmove(const struct across_host *host, const struct command_context *given)
 {
-    struct slice index = find_ends(given).from_head ? SLICE_LITERAL("0") : SLICE_LITERAL("-1");
-    host->look(host->context, WORDS(SLICE_LITERAL("lindex"), given->arguments[1], index));
+    const struct list_move move = list_move_of(given);
+    const struct slice source = given->arguments[1];
+    const struct slice end = move.from_head ? SLICE_LITERAL("0") : SLICE_LITERAL("-1");
+    if (move.count == 1) {
+        host->look(host->context, WORDS(SLICE_LITERAL("lindex"), source, end));
+    } else {
+        const int64_t count = (int64_t)min_u64(move.count, MOVED_ELEMENTS_MAX + 1);
+        char digits[NUMBER_INT64_BYTES];
+        const struct slice inner =
+            slice_of(digits, number_format_int64(move.from_head ? count - 1 : -count, digits));
+        host->look(host->context,
+                   WORDS(SLICE_LITERAL("lrange"), source, move.from_head ? end : inner,
+                         move.from_head ? inner : end));
+    }
     host->look(host->context, WORDS(SLICE_LITERAL("llen"), given->arguments[2]));
 }
 
-/* The push comes first, as in Redis, so a list that is rotated is never empty. */
+/* elements has that many replies, in the order of the source. The push comes first, as in Redis, so
+ * a list that is rotated is never empty. */
+static void move_elements(const struct across_host *host, const struct command_context *given,
+                          const struct list_move *move, struct slice elements, uint32_t count)
+{
+    struct slice *words = mem_alloc((count + (size_t)2) * sizeof(*words));
+    struct slice *pushed = words + 2;
+    words[0] = slice_of_string(move->to_head ? "lpush" : "rpush");
+    words[1] = given->arguments[2];
+    for (uint32_t i = 0; i < count; i++) {
+        pushed[move->is_reversed != move->to_head ? count - 1 - i : i] = reply_take(&elements).text;
+    }
+    if (move->has_array) {
+        struct buf bytes = {0};
+        struct reply reply = {.out = &bytes, .protocol = given->reply->protocol};
+        reply_array(&reply, count);
+        for (uint32_t i = 0; i < count; i++) {
+            reply_bulk(&reply, pushed[move->to_head ? count - 1 - i : i]);
+        }
+        host->reply(host->context, buf_slice(&bytes));
+        buf_deinit(&bytes);
+    }
+    host->write(host->context, 1, words, count + 2);
+    char digits[NUMBER_INT64_BYTES];
+    words[0] = slice_of_string(move->from_head ? "lpop" : "rpop");
+    words[1] = given->arguments[1];
+    words[2] = slice_of(digits, number_format_uint64(count, digits));
+    host->write(host->context, 0, words, count == 1 ? 2 : 3);
+    mem_free(words);
+}
+
 static void compute_lmove(const struct across_host *host, const struct command_context *given)
 {
-    const struct ends ends = find_ends(given);
-    struct slice element = host->seen(host->context, 0);
-    struct slice length = host->seen(host->context, 1);
-    bool has_element = !reply_is_error(element, "") && !reply_is_null(element);
-    host->reply(host->context, has_element && reply_is_error(length, "") ? length : element);
-    if (has_element && !reply_is_error(length, "")) {
-        struct slice text = reply_take(&element).text;
-        host->write(
-            host->context, 1,
-            WORDS(slice_of_string(ends.to_head ? "lpush" : "rpush"), given->arguments[2], text));
-        host->write(host->context, 0,
-                    WORDS(slice_of_string(ends.from_head ? "lpop" : "rpop"), given->arguments[1]));
+    const struct list_move move = list_move_of(given);
+    const struct slice found = host->seen(host->context, 0);
+    const struct slice length = host->seen(host->context, 1);
+    if (reply_is_error(found, "")) {
+        host->reply(host->context, found);
+        return;
+    }
+    struct slice elements = found;
+    const uint64_t count = reply_is_null(found) ? 0
+                           : move.count == 1    ? 1
+                                                : reply_take(&elements).count;
+    if (count < move.count_min && count <= MOVED_ELEMENTS_MAX) {
+        struct buf nothing = {0};
+        list_move_reply_nothing(
+            &move, &(struct reply){.out = &nothing, .protocol = given->reply->protocol});
+        host->reply(host->context, buf_slice(&nothing));
+        buf_deinit(&nothing);
+    } else if (reply_is_error(length, "")) {
+        host->reply(host->context, length);
+    } else if (count > MOVED_ELEMENTS_MAX || (count > 1 && elements.size > MOVED_BYTES_MAX)) {
+        host->reply(host->context, SLICE_LITERAL("-" MOVE_TOO_LARGE "\r\n"));
+    } else {
+        if (!move.has_array) {
+            host->reply(host->context, found);
+        }
+        move_elements(host, given, &move, elements, (uint32_t)count);
     }
 }
 

@@ -4,9 +4,10 @@
 #include "base/assert.h"
 #include "base/hash_slot.h"
 #include "base/level.h"
-#include "command/collection/list_support.h"
 #include "command/command_keys.h"
 #include "command/command_support.h"
+#include "command/command_wait.h"
+#include "command/list_move.h"
 #include "command/scan_options.h"
 #include "command/stream/stream_read.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -81,8 +82,8 @@ bool across_find_layout(const struct command_context *given, struct across_layou
         reply_error(given->reply, "ERR syntax error"); /* a piece would get another error */
         return false;
     }
-    bool ends[2];
-    return command->across == ACROSS_LIST_MOVE ? command_read_move(&context, &ends[0], &ends[1])
+    struct list_move move;
+    return command->across == ACROSS_LIST_MOVE ? command_read_move(&context, &move)
                                                : out->step != 2 || command_check_pairs(&context);
 }
 

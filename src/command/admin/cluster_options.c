@@ -213,11 +213,22 @@ void cluster_options_pause_expiry(struct keyspace *keyspace, int64_t until_ms)
     keyspace_pause_expiry(keyspace, until_ms);
 }
 
+uint32_t cluster_options_level_of_policy(enum eviction_policy policy)
+{
+    return policy == EVICT_VOLATILE_LRM || policy == EVICT_ALLKEYS_LRM ? LEVEL_SMALL_COMMANDS
+                                                                       : LEVEL_CLUSTER_OPTIONS;
+}
+
 uint32_t cluster_options_level(struct slice name, struct slice value)
 {
     const struct option_row *row = find_row(name);
     struct cluster_options options;
-    return row != NULL && take_value(row, value, &options) ? row->level : 0;
+    if (row == NULL || !take_value(row, value, &options)) {
+        return 0;
+    }
+    return row->words == eviction_policy_names
+               ? cluster_options_level_of_policy((enum eviction_policy)options.memory_policy)
+               : row->level;
 }
 
 uint32_t cluster_options_level_of_name(struct slice name)

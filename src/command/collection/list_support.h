@@ -20,21 +20,15 @@ struct slice command_list_at(const struct list_value *list, uint64_t index, stru
 void command_list_pop(struct command_context *context, uint32_t argument, bool at_head,
                       uint64_t number);
 
-/* Takes the element at an index, which is there, out of the list at a key argument, and tells that
- * it was popped from that end. */
+/* Removes a number of elements, from an index on, out of the list at a key argument, and reports
+ * them as popped from that end. */
 void command_list_take(struct command_context *context, uint32_t argument, bool at_head,
-                       uint64_t index);
+                       uint64_t index, uint64_t number);
 
-/* Puts an element at an end of the list at a key argument, and tells of it. The element must not
- * lie in that list. */
+/* Pushes elements, each written by bytes_put_slice, onto the list at a key argument, and reports
+ * it. */
 void command_list_push(struct command_context *context, uint32_t argument, bool at_head,
-                       struct slice element);
-
-/* Reads LEFT or RIGHT: a syntax error. */
-MUST_CHECK bool command_read_end(struct command_context *context, uint32_t argument, bool *at_head);
-
-/* Reads the arguments of LMOVE, RPOPLPUSH and their blocking forms, or replies with an error. */
-MUST_CHECK bool command_read_move(struct command_context *context, bool *from_head, bool *to_head);
+                       struct slice elements);
 
 /* The price of walking over an element and comparing it (meter.h). */
 static inline uint64_t list_compare_steps(struct slice element)

@@ -4,6 +4,7 @@
 #include "command/collection/field_arguments.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/later_commands.h"
 
 /* Replies with a field of a hash that is being changed; returns whether it is there. */
 static bool reply_value(struct command_context *context, const struct hash_table *hash,
@@ -108,6 +109,8 @@ void handle_hgetex(struct command_context *context)
 struct set_options {
     bool only_if_absent;  /* FNX: none of the fields */
     bool only_if_present; /* FXX: all of them */
+    bool needs_no_key;    /* NX */
+    bool needs_key;       /* XX */
     bool keeps_times;     /* KEEPTTL */
     bool has_time;
     int64_t time_ms;
@@ -155,6 +158,12 @@ static bool take_set_option(struct command_context *context, uint32_t *at, struc
         out->only_if_present = !is_absent;
         return true;
     }
+    const bool is_nx = slice_is_word(word, "nx");
+    if ((is_nx || slice_is_word(word, "xx")) && command_knows_small_options(context)) {
+        out->needs_no_key |= is_nx;
+        out->needs_key |= !is_nx;
+        return !(out->needs_no_key && out->needs_key) || refuse(context, "ERR syntax error");
+    }
     bool keeps = slice_is_word(word, "keepttl");
     if (!keeps && !command_take_field_unit(context, word, &base_ms, &unit_ms)) {
         command_refuse_argument(context->reply, "ERR unknown argument: %.*s", word);
@@ -192,10 +201,13 @@ static bool read_set_options(struct command_context *context, struct set_options
     return false;
 }
 
-/* Whether FNX or FXX lets it be. */
+/* Whether the conditions on the key and on its fields hold. */
 static bool may_set(const struct command_context *context, const struct hash_table *hash,
                     const struct set_options *options)
 {
+    if (hash != NULL ? options->needs_no_key : options->needs_key) {
+        return false;
+    }
     for (uint32_t i = 0; i < options->pairs.count; i++) {
         struct slice field = context->arguments[options->pairs.first + 2 * i];
         bool is_there = hash != NULL && hash_table_has(hash, field);

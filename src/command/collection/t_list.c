@@ -75,11 +75,13 @@ void handle_rpushx(struct command_context *context)
 }
 
 void command_list_push(struct command_context *context, uint32_t argument, bool at_head,
-                       struct slice element)
+                       struct slice elements)
 {
     struct keyspace_change change;
     struct container *container = command_change_begin(context, argument, VALUE_TYPE_LIST, &change);
-    list_value_push(list_value_of(container), at_head, element);
+    for (struct bytes_reader reader = bytes_reader_of(elements); bytes_left(&reader) > 0;) {
+        list_value_push(list_value_of(container), at_head, bytes_get_slice(&reader));
+    }
     (void)keyspace_change_end(&change);
     command_notify(context, NOTIFY_LIST, at_head ? "lpush" : "rpush", context->arguments[argument]);
     command_signal_ready(context, context->arguments[argument]);
@@ -115,11 +117,11 @@ void command_list_pop(struct command_context *context, uint32_t argument, bool a
 }
 
 void command_list_take(struct command_context *context, uint32_t argument, bool at_head,
-                       uint64_t index)
+                       uint64_t index, uint64_t number)
 {
     struct keyspace_change change;
     struct container *container = command_change_begin(context, argument, VALUE_TYPE_LIST, &change);
-    list_value_remove(list_value_of(container), index, 1);
+    list_value_remove(list_value_of(container), index, number);
     end_removal(context, &change, at_head);
 }
 

@@ -79,6 +79,7 @@ void handle_linsert(struct command_context *context)
     reply_integer(context->reply, (int64_t)container_count(container));
     (void)keyspace_change_end(&change);
     command_notify(context, NOTIFY_LIST, "linsert", context->arguments[1]);
+    command_signal_ready(context, context->arguments[1]); /* BLMOVEM may wait for this length */
 }
 
 /* Removes up to count (0: all) elements that equal the argument, from one end on. */

@@ -1,89 +1,90 @@
 /* t_list_move.c -- elements from one list to another, and from the first of several that has some:
- * LMOVE, RPOPLPUSH, LMPOP, and those that wait for an element: BLMOVE, BRPOPLPUSH, BLMPOP, BLPOP,
- * BRPOP.
+ * LMOVE, LMOVEM, RPOPLPUSH, LMPOP, their blocking forms, BLPOP and BRPOP.
  */
 #include "base/buf.h"
+#include "base/bytes.h"
+#include "base/min_max.h"
 #include "command/collection/list_support.h"
 #include "command/command_handlers.h"
 #include "command/command_wait.h"
+#include "command/list_move.h"
 
-bool command_read_end(struct command_context *context, uint32_t argument, bool *at_head)
+/* The part of the source that moves. */
+struct moved_range {
+    const struct list_value *list;
+    uint64_t first;
+    uint64_t count;
+};
+
+static void begin_moved(struct list_walk *walk, const struct moved_range *range, bool is_backward)
 {
-    *at_head = slice_is_word(context->arguments[argument], "left");
-    if (!*at_head && !slice_is_word(context->arguments[argument], "right")) {
-        command_refuse_syntax(context);
-        return false;
+    list_walk_begin(walk, range->list, range->first + (is_backward ? range->count - 1 : 0),
+                    is_backward);
+}
+
+/* Copies the elements in the order of their pushes, and replies with them in the order that they
+ * will have. False: a budget has stopped the command. */
+static bool copy_moved(struct command_context *context, const struct list_move *move,
+                       const struct moved_range *range, struct buf *copies)
+{
+    enum { ELEMENT_STEPS = 20 };
+    const bool is_one = range->count == 1;
+    struct list_walk walk;
+    struct slice element = {NULL, 0};
+    begin_moved(&walk, range, move->is_reversed != move->to_head);
+    for (uint64_t i = 0; i < range->count && list_walk_next(&walk, &element); i++) {
+        if (!is_one && (!command_spend(context, ELEMENT_STEPS) ||
+                        !command_may_allocate(context, buf_size(copies) + element.size))) {
+            return false;
+        }
+        bytes_put_slice(copies, element);
+        command_charge(context, element.size / (METER_BYTES_A_STEP / 4)); /* copied and hashed */
+    }
+    if (move->has_array) {
+        reply_array(context->reply, range->count);
+    }
+    if (is_one) {
+        reply_bulk(context->reply, element);
+        return true;
+    }
+    begin_moved(&walk, range, move->is_reversed);
+    for (uint64_t i = 0; i < range->count && list_walk_next(&walk, &element); i++) {
+        reply_bulk(context->reply, element);
     }
     return true;
 }
 
-bool command_read_move(struct command_context *context, bool *from_head, bool *to_head)
+/* The elements are pushed before they are removed, which is the order of Redis's events. So a list
+ * that is both source and destination never runs empty, and keeps its expiry. */
+void handle_lmove(struct command_context *context)
 {
-    enum command_id id = context->command->id;
-    int64_t timeout_ms = 0;
-    *from_head = false;
-    *to_head = true;
-    if ((id == COMMAND_LMOVE || id == COMMAND_BLMOVE) &&
-        (!command_read_end(context, 3, from_head) || !command_read_end(context, 4, to_head))) {
-        return false;
-    }
-    return (context->command->flags & COMMAND_FLAG_BLOCKING) == 0 ||
-           command_read_timeout(context, context->arguments_count - 1, &timeout_ms);
-}
-
-/* The element is put in before it is taken out, as Redis tells of it; so a list that is both source
- * and destination never runs empty, and keeps its expiry. */
-static void move(struct command_context *context)
-{
-    const struct list_value *source = NULL;
     const struct list_value *target = NULL;
-    bool from_head;
-    bool to_head;
-    if (!command_read_move(context, &from_head, &to_head)) {
+    struct moved_range range = {NULL, 0, 0};
+    struct list_move move;
+    if (!command_read_move(context, &move)) {
         return;
     }
-    if (!command_find_list(context, 1, &source)) {
+    if (!command_find_list(context, 1, &range.list)) {
         context->miss = COMMAND_MISS_WRONG_TYPE;
         return;
     }
-    if (source == NULL) {
+    const uint64_t length = command_list_count(range.list);
+    if (length < move.count_min) {
         context->miss = COMMAND_MISS_EMPTY;
-        reply_null(context->reply);
+        list_move_reply_nothing(&move, context->reply);
         return;
     }
-    if (!command_find_list(context, 2, &target)) {
-        return;
+    range.count = min_u64(move.count, length);
+    range.first = move.from_head ? 0 : length - range.count;
+    struct buf copies = {0};
+    if (command_find_list(context, 2, &target) && copy_moved(context, &move, &range, &copies)) {
+        const bool is_moved_up =
+            move.to_head && slice_equals(context->arguments[1], context->arguments[2]);
+        command_list_push(context, 2, move.to_head, buf_slice(&copies));
+        command_list_take(context, 1, move.from_head, range.first + (is_moved_up ? range.count : 0),
+                          range.count);
     }
-    struct buf copy = {0};
-    struct list_walk walk;
-    uint64_t index = from_head ? 0 : command_list_count(source) - 1;
-    buf_append_slice(&copy, command_list_at(source, index, &walk));
-    reply_bulk(context->reply, buf_slice(&copy));
-    command_charge(context, buf_size(&copy) / (METER_BYTES_A_STEP / 4)); /* copied and hashed */
-    bool is_moved_up = to_head && slice_equals(context->arguments[1], context->arguments[2]);
-    command_list_push(context, 2, to_head, buf_slice(&copy));
-    command_list_take(context, 1, from_head, is_moved_up ? index + 1 : index);
-    buf_deinit(&copy);
-}
-
-void handle_rpoplpush(struct command_context *context)
-{
-    move(context);
-}
-
-void handle_brpoplpush(struct command_context *context)
-{
-    move(context);
-}
-
-void handle_lmove(struct command_context *context)
-{
-    move(context);
-}
-
-void handle_blmove(struct command_context *context)
-{
-    move(context);
+    buf_deinit(&copies);
 }
 
 /* ---- From the first list that has elements ---- */
@@ -130,7 +131,9 @@ static bool read_pop_options(struct command_context *context, uint32_t argument,
         command_refuse_syntax(context);
         return false;
     }
-    if (!command_read_end(context, argument, at_head)) {
+    *at_head = slice_is_word(context->arguments[argument], "left");
+    if (!*at_head && !slice_is_word(context->arguments[argument], "right")) {
+        command_refuse_syntax(context);
         return false;
     }
     *count = 1;

@@ -1,7 +1,6 @@
 /* t_set_algebra.c -- what combines several sets: intersection, union, difference, and storing them.
  */
 #include "base/mem.h"
-#include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/listed.h"
@@ -76,18 +75,18 @@ static const struct element *next_paid(struct element_walk *walk, const struct o
     return element != NULL && command_spend(operands->context, 1) ? element : NULL;
 }
 
-/* Puts the smallest set first: every other is asked for its members. */
-static void put_smallest_first(struct operands *operands)
+/* Puts the smallest or the largest set first. */
+static void put_first(struct operands *operands, bool wants_largest)
 {
-    uint32_t smallest = 0;
+    uint32_t best = 0;
     for (uint32_t i = 1; i < operands->count; i++) {
-        if (set_count(operands->sets[i]) < set_count(operands->sets[smallest])) {
-            smallest = i;
-        }
+        const uint64_t count = set_count(operands->sets[i]);
+        const uint64_t best_count = set_count(operands->sets[best]);
+        best = (wants_largest ? count > best_count : count < best_count) ? i : best;
     }
     const struct set *first = operands->sets[0];
-    operands->sets[0] = operands->sets[smallest];
-    operands->sets[smallest] = first;
+    operands->sets[0] = operands->sets[best];
+    operands->sets[best] = first;
 }
 
 /* Visits the members that all have, until the visitor says false. */
@@ -98,7 +97,7 @@ static void intersect(struct operands *operands, visit_member *visit, void *into
             return;
         }
     }
-    put_smallest_first(operands);
+    put_first(operands, false); /* the others are asked for its members */
     struct element_walk walk;
     begin_walk(&walk, operands, 0);
     for (const struct element *element; (element = next_paid(&walk, operands)) != NULL;) {
@@ -113,8 +112,10 @@ static void subtract(struct operands *operands, visit_member *visit, void *into)
     struct element_walk walk;
     begin_walk(&walk, operands, 0);
     for (const struct element *element; (element = next_paid(&walk, operands)) != NULL;) {
-        if (!is_in_any(operands, 1, element->member)) {
-            (void)visit(element->member, into);
+        /* After a stop, next_paid ends the walk, and its step is part of the price. */
+        if (!is_in_any(operands, 1, element->member) && !visit(element->member, into) &&
+            !command_is_stopped(operands->context)) {
+            return;
         }
     }
 }
@@ -166,8 +167,8 @@ static void unite(struct operands *operands, visit_member *visit, void *into)
         struct element_walk walk;
         begin_walk(&walk, operands, before.count);
         for (const struct element *element; (element = next_paid(&walk, operands)) != NULL;) {
-            if (!is_in_any(&before, 0, element->member)) {
-                (void)visit(element->member, into);
+            if (!is_in_any(&before, 0, element->member) && !visit(element->member, into)) {
+                return;
             }
         }
     }
@@ -304,7 +305,6 @@ static void store(struct command_context *context, combination *combine, const c
     if (!find_operands(context, 2, context->arguments_count - 2, &operands)) {
         return;
     }
-    struct slice key = context->arguments[1];
     struct container *result = keyspace_create_container(context->keyspace, VALUE_TYPE_SET);
     struct store_members members = {context, set_of(result), keyspace_limits(context->keyspace)};
     combine(&operands, store_member, &members);
@@ -313,18 +313,7 @@ static void store(struct command_context *context, combination *combine, const c
         container_free(result);
         return;
     }
-    int64_t count = (int64_t)container_count(result);
-    (void)keyspace_lookup_write(context->keyspace, context->database, key);
-    if (count > 0) {
-        keyspace_set_container(context->keyspace, context->database, key, result, KEYSPACE_NEVER);
-        command_notify(context, NOTIFY_SET, event, key);
-    } else {
-        container_free(result);
-        if (keyspace_delete(context->keyspace, context->database, key)) {
-            command_notify(context, NOTIFY_GENERIC, "del", key);
-        }
-    }
-    reply_integer(context->reply, count);
+    command_store_result(context, 1, result, event);
 }
 
 void handle_sinterstore(struct command_context *context)
@@ -346,30 +335,48 @@ void handle_sdiffstore(struct command_context *context)
 
 struct count_members {
     int64_t count;
-    int64_t limit; /* 0: none */
+    int64_t limit;                  /* 0: none */
+    const struct operands *counted; /* the members of its first set are in the count; or NULL */
 };
 
 static bool count_member(struct slice member, void *into)
 {
     struct count_members *members = into;
-    (void)member;
-    members->count++;
+    members->count += members->counted == NULL || !has(members->counted, 0, member);
     return members->count != members->limit;
 }
 
-void handle_sintercard(struct command_context *context)
+/* The largest set counts by its size, so only the others are walked. */
+static void count_union(struct operands *operands, visit_member *visit, void *into)
+{
+    struct count_members *members = into;
+    put_first(operands, true);
+    members->count = (int64_t)set_count(operands->sets[0]);
+    members->counted = operands;
+    if (members->limit != 0 && members->count >= members->limit) {
+        members->count = members->limit;
+        return;
+    }
+    unite(&(struct operands){operands->context, operands->sets + 1, operands->count - 1}, visit,
+          into);
+}
+
+static void reply_count(struct command_context *context, combination *combine)
 {
     uint32_t keys_count = 0;
     if (!command_read_keys_count(context, 1, &keys_count)) {
         return;
     }
-    struct count_members members = {0, 0};
-    for (uint32_t i = 2 + keys_count; i < context->arguments_count; i += 2) {
+    struct count_members members = {0};
+    for (uint32_t i = 2 + keys_count; i < context->arguments_count; i++) {
+        if (combine == count_union && slice_is_word(context->arguments[i], "approx")) {
+            continue; /* the exact count is within any tolerance */
+        }
         if (!slice_is_word(context->arguments[i], "limit") || i + 1 >= context->arguments_count) {
             command_refuse_syntax(context);
             return;
         }
-        if (!number_parse_int64(context->arguments[i + 1], &members.limit) || members.limit < 0) {
+        if (!number_parse_int64(context->arguments[++i], &members.limit) || members.limit < 0) {
             reply_error(context->reply, "ERR LIMIT can't be negative");
             return;
         }
@@ -378,7 +385,22 @@ void handle_sintercard(struct command_context *context)
     if (!find_operands(context, 2, keys_count, &operands)) {
         return;
     }
-    intersect(&operands, count_member, &members);
+    combine(&operands, count_member, &members);
     mem_free(operands.sets);
     reply_integer(context->reply, members.count);
+}
+
+void handle_sintercard(struct command_context *context)
+{
+    reply_count(context, intersect);
+}
+
+void handle_sunioncard(struct command_context *context)
+{
+    reply_count(context, count_union);
+}
+
+void handle_sdiffcard(struct command_context *context)
+{
+    reply_count(context, subtract);
 }

@@ -7,10 +7,11 @@
 #include "base/sort.h"
 #include "command/collection/zset_support.h"
 #include "command/command_handlers.h"
+#include "command/later_commands.h"
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_limits.h"
 
-enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
+enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX, AGGREGATE_COUNT };
 
 struct operand {
     const struct container *container; /* NULL: no such key */
@@ -89,6 +90,8 @@ static bool read_aggregate(struct command_context *context, struct slice word,
         *aggregate = AGGREGATE_MIN;
     } else if (slice_is_word(word, "max")) {
         *aggregate = AGGREGATE_MAX;
+    } else if (slice_is_word(word, "count") && command_knows_small_options(context)) {
+        *aggregate = AGGREGATE_COUNT;
     } else {
         command_refuse_syntax(context);
         return false;
@@ -143,6 +146,7 @@ static double join(enum aggregate aggregate, double a, double b)
     case AGGREGATE_MAX:
         return b > a ? b : a;
     case AGGREGATE_SUM:
+    case AGGREGATE_COUNT:
         break;
     }
     double sum = a + b;
@@ -295,6 +299,9 @@ static bool run(struct command_context *context, uint32_t numkeys, combine_sets 
     if (!read_keys(context, numkeys, combination) ||
         !read_options(context, numkeys + 1 + combination->count, combination)) {
         return false;
+    }
+    for (uint32_t i = 0; combination->aggregate == AGGREGATE_COUNT && i < combination->count; i++) {
+        combination->operands[i].is_set = true; /* so the sum is that of the weights */
     }
     combination->result = keyspace_create_container(context->keyspace, VALUE_TYPE_ZSET);
     combination->limits = keyspace_limits(context->keyspace);

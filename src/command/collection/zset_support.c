@@ -55,20 +55,7 @@ void zset_store(struct command_context *context, uint32_t argument, struct conta
         container_free(result);
         return;
     }
-    struct slice key = context->arguments[argument];
-    int64_t count = (int64_t)container_count(result);
-    (void)keyspace_lookup_write(context->keyspace, context->database, key);
-    if (count > 0) {
-        keyspace_set_container(context->keyspace, context->database, key, result, KEYSPACE_NEVER);
-        command_notify(context, NOTIFY_ZSET, event, key);
-        command_signal_ready(context, key);
-    } else {
-        container_free(result);
-        if (keyspace_delete(context->keyspace, context->database, key)) {
-            command_notify(context, NOTIFY_GENERIC, "del", key);
-        }
-    }
-    reply_integer(context->reply, count);
+    command_store_result(context, argument, result, event);
 }
 
 /* ---- Ranges ---- */

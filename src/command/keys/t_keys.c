@@ -7,6 +7,7 @@
 #include "command/meter.h"
 #include "command/search/catalog.h"
 #include "command/transfer/import_mark.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 
 /* DEL and UNLINK: freeing large values is always put off. */
@@ -64,10 +65,15 @@ static bool find_source(struct command_context *context)
 
 static void rename_key(struct command_context *context)
 {
+    const struct item *source =
+        keyspace_peek(context->keyspace, context->database, context->arguments[1]);
+    const struct overwrite overwrite = command_find_overwrite(
+        context, context->database, context->arguments[2], keyspace_item_type(source));
     keyspace_move(context->keyspace, context->database, context->arguments[1], context->database,
                   context->arguments[2]);
     command_notify(context, NOTIFY_GENERIC, "rename_from", context->arguments[1]);
     command_notify(context, NOTIFY_GENERIC, "rename_to", context->arguments[2]);
+    command_notify_overwrite(context, &overwrite);
     command_signal_ready(context, context->arguments[2]);
 }
 
@@ -151,14 +157,17 @@ void handle_copy(struct command_context *context)
         reply_integer(context->reply, 0);
         return;
     }
+    const enum value_type type = keyspace_item_type(source);
     if (!command_may_copy(context, source)) {
         return;
     }
     if (is_taken) {
         command_notify_in(context, NOTIFY_NEW, "new", target, to); /* removed and added, in Redis */
     }
+    const struct overwrite overwrite = command_find_overwrite(context, target, to, type);
     keyspace_copy(context->keyspace, context->database, from, target, to);
     command_notify_in(context, NOTIFY_GENERIC, "copy_to", target, to);
+    command_notify_overwrite(context, &overwrite);
     command_signal_ready_in(context, target, to);
     reply_integer(context->reply, 1);
 }

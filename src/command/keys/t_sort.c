@@ -7,7 +7,6 @@
  */
 #include "base/level.h"
 #include "base/mem.h"
-#include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/command_values.h"
@@ -349,26 +348,6 @@ static void store_result(struct command_context *context, const struct slice *te
     }
 }
 
-/* Stores the list in the place of the destination, which an empty one empties. */
-static void store_list(struct command_context *context, uint32_t destination,
-                       struct container *list)
-{
-    struct slice key = context->arguments[destination];
-    int64_t count = (int64_t)container_count(list);
-    (void)keyspace_lookup_write(context->keyspace, context->database, key);
-    if (count > 0) {
-        keyspace_set_container(context->keyspace, context->database, key, list, KEYSPACE_NEVER);
-        command_notify(context, NOTIFY_LIST, "sortstore", key);
-        command_signal_ready(context, key);
-    } else {
-        container_free(list);
-        if (keyspace_delete(context->keyspace, context->database, key)) {
-            command_notify(context, NOTIFY_GENERIC, "del", key);
-        }
-    }
-    reply_integer(context->reply, count);
-}
-
 static void skip_result(struct command_context *context, const struct slice *text, void *into)
 {
     (void)context;
@@ -404,7 +383,7 @@ static void finish(struct command_context *context, const struct sort_options *o
         container_free(list);
         return;
     }
-    store_list(context, options->store, list);
+    command_store_result(context, options->store, list, "sortstore");
 }
 
 /* ---- The commands ---- */

@@ -158,6 +158,12 @@ static uint64_t count_bits(struct slice text, uint64_t first, uint64_t end)
     return count;
 }
 
+/* Valkey's BITCOUNT accepts a start without an end. */
+static bool lacks_end(const struct command_context *context)
+{
+    return context->arguments_count == 3 && !command_knows_small_options(context);
+}
+
 /* Since Redis 7.4, an invalid range is reported before a key of the wrong type. */
 static bool check_range_first(struct command_context *context, uint32_t argument)
 {
@@ -166,7 +172,7 @@ static bool check_range_first(struct command_context *context, uint32_t argument
     if (!command_has_redis_fixes(context)) {
         return true;
     }
-    if (context->command->id == COMMAND_BITCOUNT && context->arguments_count == 3) {
+    if (context->command->id == COMMAND_BITCOUNT && lacks_end(context)) {
         command_refuse_syntax(context);
         return false;
     }
@@ -186,7 +192,7 @@ void handle_bitcount(struct command_context *context)
         reply_integer(context->reply, 0);
         return;
     }
-    if (context->arguments_count == 3) {
+    if (lacks_end(context)) {
         command_refuse_syntax(context);
         return;
     }

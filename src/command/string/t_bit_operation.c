@@ -135,6 +135,7 @@ static void store(struct command_context *context, const uint8_t *result, uint64
         struct value value = {.type = VALUE_TYPE_STRING,
                               .encoding = VALUE_ENCODING_RAW,
                               .string = slice_of(result, size)};
+        command_announce_overwrite(context, key, VALUE_TYPE_STRING);
         command_store(context, 2, &value, KEYSPACE_NEVER);
         command_notify(context, NOTIFY_STRING, "set", key);
     } else if (keyspace_delete(context->keyspace, context->database, key)) {

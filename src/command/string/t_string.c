@@ -39,6 +39,7 @@ static void set_text_at(struct command_context *context, uint32_t key_argument,
         (void)keyspace_delete(context->keyspace, context->database, key);
     } else {
         struct value value = value_of_text(context->arguments[value_argument]);
+        command_announce_overwrite(context, key, VALUE_TYPE_STRING);
         command_store(context, key_argument, &value, expiry_ms);
     }
     command_notify(context, NOTIFY_STRING, "set", key);
@@ -215,6 +216,7 @@ static void set_pairs(struct command_context *context)
         command_prefetch(context, i, 2);
         struct value value = value_of_text(context->arguments[i + 1]);
         (void)command_find(context, i);
+        command_announce_overwrite(context, context->arguments[i], VALUE_TYPE_STRING);
         command_store(context, i, &value, KEYSPACE_NEVER);
         command_notify(context, NOTIFY_STRING, "set", context->arguments[i]);
         command_pause_for_indexes(context);

@@ -6,7 +6,7 @@ COMMAND(BITCOUNT, "bitcount", READ, handle_bitcount, -2, 1, 1, 1, RD,
         .since = "2.6.0", .group = "bitmap", .complexity = "O(N), N being the bytes examined.",
         .categories = "bitmap", .key_specs = "RO/access@1",
         .syntax = "key@0 [index=(start:integer end:integer [index_unit=BYTE|BIT])]",
-        .summary = "Counts the 1 bits in a string.")
+        .summary = "Counts the 1 bits in a string. The end of a range may be left out.")
 COMMAND(BITFIELD, "bitfield", WRITE, handle_bitfield, -2, 1, 1, 1, WR | OOM,
         .argument_steps = 15,
         .may_amplify = true,

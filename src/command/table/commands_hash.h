@@ -152,7 +152,8 @@ COMMAND(HSETEX, "hsetex", WRITE, handle_hsetex, -6, 1, 1, 1, WR | OOM | FAST,
         .level = LEVEL_LATER_COMMANDS, .since = "8.0.0", .group = "hash",
         .complexity = "O(N), N being the fields set.",
         .categories = "hash", .key_specs = "RW/update@1",
-        .syntax = "key@0 [condition=FNX|FXX] [expiration=EX seconds:integer|PX "
+        .syntax = "key@0 [key_condition=NX|XX] [condition=FNX|FXX] "
+                  "[expiration=EX seconds:integer|PX "
                   "milliseconds:integer|EXAT unix-time-seconds:unix-time|PXAT "
                   "unix-time-milliseconds:unix-time|KEEPTTL] "
                   "(fields=FIELDS numfields:integer (data=field value)...)",

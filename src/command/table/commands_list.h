@@ -1,12 +1,21 @@
 /* commands_list.h -- the commands about lists.
  * Rows of commands.h; no include guard on purpose. */
 /* clang-format off */
-COMMAND(BLMOVE, "blmove", WRITE, handle_blmove, 6, 1, 2, 1, WR | OOM | NOSCRIPT | BLOCKING,
+COMMAND(BLMOVE, "blmove", WRITE, handle_lmove, 6, 1, 2, 1, WR | OOM | NOSCRIPT | BLOCKING,
         .across = ACROSS_LIST_MOVE,
         .since = "6.2.0", .group = "list", .complexity = "O(1)",
         .categories = "list", .key_specs = "RW/access/delete@1 RW/insert@2",
         .syntax = "source@0 destination@1 wherefrom=LEFT|RIGHT whereto=LEFT|RIGHT timeout:double",
         .summary = "Moves an element from one list to another, blocking while the source is empty.")
+COMMAND(BLMOVEM, "blmovem", WRITE, handle_lmove, -6, 1, 2, 1, WR | OOM | BLOCKING,
+        .across = ACROSS_LIST_MOVE,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.10.0", .group = "list",
+        .complexity = "O(N), N being the elements moved.",
+        .categories = "list", .key_specs = "RW/access/delete@1 RW/insert@2",
+        .syntax = "source@0 destination@1 wherefrom=LEFT|RIGHT whereto=LEFT|RIGHT timeout:double "
+                  "[how-many=((selector=COUNT count:integer|EXACTLY exactly:integer) "
+                  "ordering=OBO|BULK)]",
+        .summary = "Moves elements from one list to another, blocking while there are too few.")
 COMMAND(BLMPOP, "blmpop", WRITE, handle_blmpop, -5, 0, 0, 0, WR | BLOCKING | MOVABLE,
         .across = ACROSS_POP,
         .since = "7.0.0", .group = "list",
@@ -28,7 +37,7 @@ COMMAND(BRPOP, "brpop", WRITE, handle_brpop, -3, 1, -2, 1, WR | NOSCRIPT | BLOCK
         .categories = "list", .key_specs = "RW/access/delete@1:-2",
         .syntax = "key@0... timeout:double",
         .summary = "Pops the tail of the first non-empty list, blocking while all are empty.")
-COMMAND(BRPOPLPUSH, "brpoplpush", WRITE, handle_brpoplpush, 4, 1, 2, 1,
+COMMAND(BRPOPLPUSH, "brpoplpush", WRITE, handle_lmove, 4, 1, 2, 1,
         WR | OOM | NOSCRIPT | BLOCKING,
         .across = ACROSS_LIST_MOVE,
         .since = "2.2.0", .group = "list", .complexity = "O(1)",
@@ -62,6 +71,15 @@ COMMAND(LMOVE, "lmove", WRITE, handle_lmove, 5, 1, 2, 1, WR | OOM,
         .categories = "list", .key_specs = "RW/access/delete@1 RW/insert@2",
         .syntax = "source@0 destination@1 wherefrom=LEFT|RIGHT whereto=LEFT|RIGHT",
         .summary = "Moves an element from either end of one list to either end of another.")
+COMMAND(LMOVEM, "lmovem", WRITE, handle_lmove, -5, 1, 2, 1, WR | OOM,
+        .across = ACROSS_LIST_MOVE,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.10.0", .group = "list",
+        .complexity = "O(N), N being the elements moved.",
+        .categories = "list", .key_specs = "RW/access/delete@1 RW/insert@2",
+        .syntax = "source@0 destination@1 wherefrom=LEFT|RIGHT whereto=LEFT|RIGHT "
+                  "[how-many=((selector=COUNT count:integer|EXACTLY exactly:integer) "
+                  "ordering=OBO|BULK)]",
+        .summary = "Moves several elements from one list to another.")
 COMMAND(LMPOP, "lmpop", WRITE, handle_lmpop, -4, 0, 0, 0, WR | MOVABLE,
         .across = ACROSS_POP,
         .since = "7.0.0", .group = "list",
@@ -127,7 +145,7 @@ COMMAND(RPOP, "rpop", WRITE, handle_rpop, -2, 1, 1, 1, WR | FAST,
         .categories = "list", .key_specs = "RW/access/delete@1",
         .syntax = "key@0 [count:integer]",
         .summary = "Pops elements from the tail of a list.")
-COMMAND(RPOPLPUSH, "rpoplpush", WRITE, handle_rpoplpush, 3, 1, 2, 1, WR | OOM,
+COMMAND(RPOPLPUSH, "rpoplpush", WRITE, handle_lmove, 3, 1, 2, 1, WR | OOM,
         .across = ACROSS_LIST_MOVE,
         .since = "1.2.0", .group = "list", .complexity = "O(1)",
         .categories = "list", .key_specs = "RW/access/delete@1 RW/insert@2",

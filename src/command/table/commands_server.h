@@ -202,6 +202,41 @@ COMMAND(FLUSHDB, "flushdb", WRITE, handle_flushdb, -1, 0, 0, 0, WR,
         .tips = "request_policy:all_shards,response_policy:all_succeeded",
         .syntax = "[async=ASYNC|SYNC]",
         .summary = "Empties the selected database.")
+COMMAND(HOTKEYS, "hotkeys", NODE, NO_HANDLER, -2, 0, 0, 0, 0,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.6.0", .group = "server",
+        .complexity = "Depends on the subcommand.",
+        .summary = "Groups the commands that find the most used keys.")
+SUBCOMMAND(HOTKEYS_GET, "hotkeys", "get", NODE, ON_NODE(node_hotkeys_get), 2, 0, 0, 0,
+        ADMIN | NOSCRIPT,
+        .traits = TRAIT_ONLY_REPORTS,
+        .pipeline = PIPELINE_IN_TURN,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.6.0", .group = "server", .complexity = "O(1)",
+        .categories = "", .tips = "nondeterministic_output",
+        .summary = "Returns the keys on which this node's clients spent the most time and bytes.")
+SUBCOMMAND(HOTKEYS_HELP, "hotkeys", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.6.1", .group = "server", .complexity = "O(1)",
+        .summary = "Lists the subcommands of HOTKEYS.")
+SUBCOMMAND(HOTKEYS_RESET, "hotkeys", "reset", NODE, ON_NODE(node_hotkeys_reset), 2, 0, 0, 0,
+        ADMIN | NOSCRIPT,
+        .pipeline = PIPELINE_IN_TURN,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.6.0", .group = "server", .complexity = "O(1)",
+        .categories = "",
+        .summary = "Frees the results of HOTKEYS on this node.")
+SUBCOMMAND(HOTKEYS_START, "hotkeys", "start", NODE, ON_NODE(node_hotkeys_start), -2, 0, 0, 0,
+        ADMIN | NOSCRIPT,
+        .pipeline = PIPELINE_IN_TURN,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.6.0", .group = "server", .complexity = "O(1)",
+        .categories = "",
+        .syntax = "(metrics=METRICS count:integer [CPU] [NET]) [COUNT k:integer] "
+                  "[DURATION seconds:integer] [SAMPLE ratio:integer] "
+                  "[slots=(SLOTS count:integer slot:integer...)]",
+        .summary = "Starts to rank the keys that this node's clients use.")
+SUBCOMMAND(HOTKEYS_STOP, "hotkeys", "stop", NODE, ON_NODE(node_hotkeys_stop), 2, 0, 0, 0,
+        ADMIN | NOSCRIPT,
+        .pipeline = PIPELINE_IN_TURN,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.6.0", .group = "server", .complexity = "O(1)",
+        .categories = "",
+        .summary = "Stops ranking keys, and keeps the results.")
 COMMAND(INFO, "info", NODE, ON_NODE(node_info), -1, 0, 0, 0, ANYTIME,
         .traits = TRAIT_DESCRIBES_NODE | TRAIT_ONLY_REPORTS,
         .pipeline = PIPELINE_IN_TURN,

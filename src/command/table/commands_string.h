@@ -90,6 +90,15 @@ COMMAND(INCRBYFLOAT, "incrbyfloat", WRITE, handle_incrbyfloat, 3, 1, 1, 1, WR | 
         .categories = "string", .key_specs = "RW/access/update@1",
         .syntax = "key@0 increment:double",
         .summary = "Adds a floating-point number to the number in a key.")
+COMMAND(INCREX, "increx", WRITE, handle_increx, -2, 1, 1, 1, WR | OOM | FAST,
+        .level = LEVEL_SMALL_COMMANDS, .since = "8.8.0", .group = "string", .complexity = "O(1)",
+        .categories = "string", .key_specs = "RW/access/update@1",
+        .syntax = "key@0 [condition=NX|XX] [increment=BYFLOAT float:double|BYINT integer:integer] "
+                  "[LBOUND lowerbound] [UBOUND upperbound] [SATURATE] "
+                  "[expiration=EX seconds:integer|PX milliseconds:integer|EXAT "
+                  "unix-time-seconds:unix-time|PXAT unix-time-milliseconds:unix-time|PERSIST] "
+                  "[ENX]",
+        .summary = "Adds to the number in a key within bounds, and sets its expiry.")
 COMMAND(LCS, "lcs", READ, handle_lcs, -3, 1, 2, 1, RD,
         .across = ACROSS_LEND, .may_take_long = true, .extent = EXTENT_PAIRS,
         .since = "7.0.0", .group = "string",

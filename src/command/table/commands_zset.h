@@ -69,7 +69,7 @@ COMMAND(ZINTER, "zinter", READ, handle_zinter, -3, 0, 0, 0, RD | MOVABLE,
             "the result.",
         .categories = "sortedset", .key_specs = "RO/access@1#",
         .syntax = "numkeys:integer key@0... [WEIGHTS weight:integer...] [aggregate=AGGREGATE "
-                  "(SUM|MIN|MAX)] [withscores=WITHSCORES]",
+                  "(SUM|MIN|MAX|COUNT)] [withscores=WITHSCORES]",
         .summary = "Lists the members that all the given sorted sets have in common.")
 COMMAND(ZINTERCARD, "zintercard", READ, handle_zintercard, -3, 0, 0, 0, RD | MOVABLE,
         .across = ACROSS_LEND, .may_take_long = true, .extent = EXTENT_SMALLEST,
@@ -85,7 +85,7 @@ COMMAND(ZINTERSTORE, "zinterstore", WRITE, handle_zinterstore, -4, 1, 1, 1, WR |
             "the result.",
         .categories = "sortedset", .key_specs = "OW/update@1 RO/access@2#",
         .syntax = "destination@0 numkeys:integer key@1... [WEIGHTS weight:integer...] "
-                  "[aggregate=AGGREGATE (SUM|MIN|MAX)]",
+                  "[aggregate=AGGREGATE (SUM|MIN|MAX|COUNT)]",
         .summary = "Stores the intersection of sorted sets in a key.")
 COMMAND(ZLEXCOUNT, "zlexcount", READ, handle_zlexcount, 4, 1, 1, 1, RD | FAST,
         .since = "2.8.9", .group = "sorted-set", .complexity = "O(log(N)), N being the members.",
@@ -234,7 +234,7 @@ COMMAND(ZSCAN, "zscan", READ, handle_zscan, -3, 1, 1, 1, RD,
         .complexity = "O(1) per call, O(N) for a full scan of N members.",
         .categories = "sortedset", .key_specs = "RO/access@1",
         .tips = "nondeterministic_output",
-        .syntax = "key@0 cursor:integer [MATCH pattern:pattern] [COUNT count:integer]",
+        .syntax = "key@0 cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [NOSCORES]",
         .summary = "Lists the members and scores of a sorted set in batches, with a cursor.")
 COMMAND(ZSCORE, "zscore", READ, handle_zscore, 3, 1, 1, 1, RD | FAST,
         .since = "1.2.0", .group = "sorted-set", .complexity = "O(1)",
@@ -247,7 +247,7 @@ COMMAND(ZUNION, "zunion", READ, handle_zunion, -3, 0, 0, 0, RD | MOVABLE,
         .complexity = "O(N)+O(M*log(M)), N being the members of all, M those of the result.",
         .categories = "sortedset", .key_specs = "RO/access@1#",
         .syntax = "numkeys:integer key@0... [WEIGHTS weight:integer...] [aggregate=AGGREGATE "
-                  "(SUM|MIN|MAX)] [withscores=WITHSCORES]",
+                  "(SUM|MIN|MAX|COUNT)] [withscores=WITHSCORES]",
         .summary = "Lists the members that are in any of the given sorted sets.")
 COMMAND(ZUNIONSTORE, "zunionstore", WRITE, handle_zunionstore, -4, 1, 1, 1, WR | OOM | MOVABLE,
         .across = ACROSS_LEND, .extent = EXTENT_ALL,
@@ -255,6 +255,6 @@ COMMAND(ZUNIONSTORE, "zunionstore", WRITE, handle_zunionstore, -4, 1, 1, 1, WR |
         .complexity = "O(N)+O(M*log(M)), N being the members of all, M those of the result.",
         .categories = "sortedset", .key_specs = "OW/update@1 RO/access@2#",
         .syntax = "destination@0 numkeys:integer key@1... [WEIGHTS weight:integer...] "
-                  "[aggregate=AGGREGATE (SUM|MIN|MAX)]",
+                  "[aggregate=AGGREGATE (SUM|MIN|MAX|COUNT)]",
         .summary = "Stores the union of sorted sets in a key.")
 /* clang-format on */

@@ -80,6 +80,17 @@ static uint64_t count_one_receiver(void *context, bool is_sharded, struct slice 
     return 1;
 }
 
+/* A stub that is no list holds the type of its value as an integer. */
+static enum value_type find_real_type(void *context, uint32_t database, const struct item *item)
+{
+    struct lend_scratch *scratch = context;
+    const struct lent_key *key = lent_keys_find(&scratch->lent, database, keyspace_item_key(item));
+    const struct value value = keyspace_row_value(item);
+    return key != NULL && key->is_stub && value.encoding == VALUE_ENCODING_INT
+               ? (enum value_type)value.integer
+               : value.type;
+}
+
 void lend_listen(struct lend_scratch *scratch)
 {
     scratch->recorder =
@@ -88,11 +99,11 @@ void lend_listen(struct lend_scratch *scratch)
     keyspace_set_listener(scratch->keyspace, on_event, scratch);
     /* Misses are left out unless they are asked for: they alone would make effects necessary. */
     uint32_t misses = scratch->replica->options.notify_classes & NOTIFY_KEY_MISS;
-    scratch->events =
-        (struct command_events){.wanted = NOTIFY_ALL | NOTIFY_NEW | NOTIFY_READY | NOTIFY_MESSAGE |
-                                          NOTIFY_SHARD_MESSAGE | misses,
-                                .count_receivers = count_one_receiver,
-                                .context = scratch};
+    scratch->events = (struct command_events){
+        .wanted = NOTIFY_WRITES | NOTIFY_READY | NOTIFY_MESSAGE | NOTIFY_SHARD_MESSAGE | misses,
+        .count_receivers = count_one_receiver,
+        .find_type = find_real_type,
+        .context = scratch};
 }
 
 /* ---- Running ---- */

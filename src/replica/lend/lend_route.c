@@ -10,6 +10,7 @@
 #include "command/command_search.h"
 #include "command/command_slots.h"
 #include "command/command_values.h"
+#include "command/list_move.h"
 #include "command/search/ft_define.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
@@ -214,7 +215,8 @@ static void run_on_groups(struct lend_scratch *scratch, const struct routed *rou
 static bool has_pieces(const struct routed *routed)
 {
     const enum across across = routed->run->command->across;
-    return across == ACROSS_LIST_MOVE || (across == ACROSS_POP && routed->keys.count > 1) ||
+    return (across == ACROSS_LIST_MOVE && list_move_of(routed->run).count == 1) ||
+           (across == ACROSS_POP && routed->keys.count > 1) ||
            (routed->is_spread && (across == ACROSS_SPLIT || across >= ACROSS_POP));
 }
 

@@ -51,10 +51,12 @@ static enum peer_eviction eviction_of(enum eviction_policy policy)
     case EVICT_VOLATILE_LFU:
     case EVICT_VOLATILE_RANDOM:
     case EVICT_VOLATILE_TTL:
+    case EVICT_VOLATILE_LRM:
         return PEER_EVICTS_VOLATILE;
     case EVICT_ALLKEYS_LRU:
     case EVICT_ALLKEYS_LFU:
     case EVICT_ALLKEYS_RANDOM:
+    case EVICT_ALLKEYS_LRM:
         return PEER_EVICTS_ALL;
     case EVICT_NOTHING:
     case EVICT_POLICIES:
@@ -204,6 +206,9 @@ static uint64_t merit_of(const struct gathering *gathering, const struct item *i
     case EVICT_VOLATILE_LFU:
     case EVICT_ALLKEYS_LFU:
         return FREQUENCY_MAX - (uint64_t)keyspace_item_frequency(keyspace, item, gathering->now_ms);
+    case EVICT_VOLATILE_LRM:
+    case EVICT_ALLKEYS_LRM:
+        return UINT64_MAX - keyspace_item_modified_index(item);
     case EVICT_VOLATILE_TTL:
         return (uint64_t)INT64_MAX - (uint64_t)keyspace_item_expiry(item);
     case EVICT_VOLATILE_RANDOM:

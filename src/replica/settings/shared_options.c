@@ -131,8 +131,11 @@ static void add_first_options(const struct replica *replica, struct cluster_opti
         return;
     }
     const struct replica_memory_options *memory = &replica->options.memory;
-    cluster_options_change_add_memory(change, memory->bytes_max,
-                                      (enum eviction_policy)memory->policy);
+    const enum eviction_policy policy = (enum eviction_policy)memory->policy;
+    if (cluster_options_level_of_policy(policy) > keyspace_level(replica->keyspace)) {
+        return; /* The entry would be refused. Each node follows its own options until then. */
+    }
+    cluster_options_change_add_memory(change, memory->bytes_max, policy);
     if (founds) {
         cluster_options_change_add_limits(change, &replica->options.limits,
                                           &replica->options.budgets,

@@ -379,7 +379,7 @@ bool config_value_parse(const struct config_directive *directive, struct slice t
         return parse_output_limits(text, field, reason);
     case CONFIG_TYPE_EVENTS:
         return command_events_parse_classes(text, field) ||
-               refuse(reason, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+               refuse(reason, "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.");
     case CONFIG_TYPE_PERCENTILES:
         return parse_percentiles(text, field, reason);
     case CONFIG_TYPE_FACT:
