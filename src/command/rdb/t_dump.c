@@ -129,6 +129,8 @@ static void put_value(struct command_context *context, struct dump_value *value,
     if (is_taken) {
         command_notify(context, NOTIFY_NEW, "new", key); /* removed and added, in Redis */
     }
+    const struct overwrite overwrite =
+        command_find_overwrite(context, context->database, key, value->type);
     if (value->type == VALUE_TYPE_STRING) {
         struct value text = value_of_text(buf_slice(&value->text));
         command_store(context, 1, &text, expiry_ms);
@@ -138,6 +140,7 @@ static void put_value(struct command_context *context, struct dump_value *value,
         value->container = NULL;
     }
     command_notify(context, NOTIFY_GENERIC, "restore", key);
+    command_notify_overwrite(context, &overwrite);
     command_signal_ready(context, key);
 }
 
