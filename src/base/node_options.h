@@ -401,8 +401,8 @@ OPTION(server, avoids_huge_pages, BOOLEAN, "disable-thp", "yes", memory, "yes|no
        "keep transparent huge pages from taking back memory that was returned to the system")
 /* In the order of enum eviction_policy. */
 OPTION(memory, policy, WORD, "maxmemory-policy", "noeviction", memory, "POLICY",
-       "what to evict at maxmemory: noeviction, allkeys-lru, allkeys-lfu, allkeys-random, "
-       "volatile-lru, volatile-lfu, volatile-random or volatile-ttl",
+       "what to evict at maxmemory: noeviction, allkeys-lru, allkeys-lfu, allkeys-lrm, "
+       "allkeys-random, volatile-lru, volatile-lfu, volatile-lrm, volatile-random or volatile-ttl",
        .flags = CONFIG_MUTABLE | CONFIG_CLUSTER, .words = eviction_policy_names)
 OPTION(memory, evicts_at_safe_limit, BOOLEAN, "evict-at-safe-limit", "no", memory, "yes|no",
        "apply maxmemory-policy at the automatic safe limit even if maxmemory is 0",

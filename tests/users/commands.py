@@ -17,7 +17,7 @@ GETRANGE,SUBSTR r:string 0 -1
 GETBIT,BITPOS r:string 1
 MGET,LCS r:string r:number
 GETDEL,GETEX rw:string
-INCR,DECR rw:number
+INCR,DECR,INCREX rw:number
 INCRBY,DECRBY,INCRBYFLOAT,GETSET rw:number 1
 SET,SETNX,APPEND,DELIFEQ w:string v
 SET rw:string v GET
@@ -119,8 +119,8 @@ LMPOP 2 rw:new rw:list LEFT
 BLMPOP 1 2 rw:new rw:list LEFT
 RPOPLPUSH rw:list w:new
 BRPOPLPUSH rw:list w:new 1
-LMOVE rw:list w:new LEFT LEFT
-BLMOVE rw:list w:new LEFT LEFT 1
+LMOVE,LMOVEM rw:list w:new LEFT LEFT
+BLMOVE,BLMOVEM rw:list w:new LEFT LEFT 1
 SCARD n:set
 SISMEMBER n:set a
 SMEMBERS,SRANDMEMBER r:set
@@ -130,7 +130,7 @@ SPOP rw:set
 SMOVE rw:set w:new a
 SDIFF,SINTER,SUNION r:set r:new
 SDIFFSTORE,SINTERSTORE,SUNIONSTORE w:new r:set r:set
-SINTERCARD 2 r:set r:new
+SINTERCARD,SUNIONCARD,SDIFFCARD 2 r:set r:new
 ZCARD n:zset
 ZRANDMEMBER r:zset
 ZSCORE,ZMSCORE,ZRANK,ZREVRANK,ZSCAN r:zset 0
@@ -232,7 +232,7 @@ latency|doctor,graph,help,histogram,history,latest,reset
 memory|doctor,help,malloc-stats,purge,stats module|help,list,load,loadex,unload
 pubsub|channels,help,numpat,numsub,shardchannels,shardnumsub
 quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
-slowlog|help,len,reset
+slowlog|help,len,reset hotkeys|get,help,reset,start,stop
 ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor|del,gc,help,read
 ft.drop ft.dropindex ft.hybrid ft.info ft.profile ft.search ft.tagvals
 ft.aliaslist ft.config|get,help,set ft.explain ft.explaincli ft.syndump ft.synupdate

@@ -57,9 +57,16 @@ static const struct {
     const char *name;
     uint32_t level;
 } later_names[] = {
-    {"quorum|admit-shard", LEVEL_GENERATIONS},      {"quorum|locks", LEVEL_GENERATIONS},
-    {"quorum|mark-drained", LEVEL_DRAINED_SHARDS},  {"quorum|replace-shard", LEVEL_GENERATIONS},
-    {"quorum|spanning-scripts", LEVEL_GENERATIONS}, {"ft.aliaslist", LEVEL_LATER_SEARCH},
+    {"quorum|admit-shard", LEVEL_GENERATIONS},
+    {"quorum|locks", LEVEL_GENERATIONS},
+    {"quorum|mark-drained", LEVEL_DRAINED_SHARDS},
+    {"quorum|replace-shard", LEVEL_GENERATIONS},
+    {"quorum|spanning-scripts", LEVEL_GENERATIONS},
+    {"blmovem", LEVEL_SMALL_COMMANDS},
+    {"ft.aliaslist", LEVEL_LATER_SEARCH},
+    {"lmovem", LEVEL_SMALL_COMMANDS},
+    {"sdiffcard", LEVEL_SMALL_COMMANDS},
+    {"sunioncard", LEVEL_SMALL_COMMANDS},
 };
 
 static int compare(const void *wanted, const void *row)

@@ -21,7 +21,8 @@ static const struct {
                     "HSCAN a 0,HSTRLEN a f,HTTL a FIELDS 1 f,HVALS a"},
     {"RPUSH %c 1", "LINDEX a 0,LLEN a,LPOS a 1,LRANGE a 0 -1,SORT_RO a"},
     {"SADD %c m", "SCARD a,SDIFF a b,SINTER a b,SINTERCARD 2 a b,SISMEMBER a m,SMEMBERS a,"
-                  "SMISMEMBER a m,SRANDMEMBER a,SSCAN a 0,SUNION a b"},
+                  "SMISMEMBER a m,SRANDMEMBER a,SSCAN a 0,SUNION a b,SUNIONCARD 2 a b,"
+                  "SDIFFCARD 2 a b"},
     {"ZADD %c 1 m", "ZCARD a,ZCOUNT a 0 1,ZDIFF 2 a b,ZINTER 2 a b,ZINTERCARD 2 a b,"
                     "ZLEXCOUNT a - +,ZMSCORE a m,ZRANDMEMBER a,ZRANGE a 0 -1,ZRANGEBYLEX a - +,"
                     "ZRANGEBYSCORE a 0 1,ZRANK a m,ZREVRANGE a 0 -1,ZREVRANGEBYLEX a + -,"
