@@ -441,6 +441,12 @@ OPTION(budgets, growth_bytes_max, BYTES, "command-max-growth", "1gb", budgets, "
 OPTION(budgets, retry_bytes_max, BYTES, "retry-max-memory", "64mb", budgets, "BYTES",
        "memory limit for the stored replies of CLIENT SESSION and Idempotency-Key",
        RANGE(BUDGET_BYTES_MIN, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(budgets, idmp_duration_s, LONG, "stream-idmp-duration", "100", budgets, "SECONDS",
+       "how long a stream remembers an ID of XADD IDMP, unless XCFGSET says otherwise",
+       RANGE(1, STREAM_IDMP_DURATION_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(budgets, idmp_size_max, LONG, "stream-idmp-maxsize", "100", budgets, "N",
+       "how many IDs of XADD IDMP a stream remembers for a producer, unless XCFGSET says otherwise",
+       RANGE(1, STREAM_IDMP_SIZE_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
 
 OPTION(limits, hash_fields_max, LONG, "hash-max-listpack-entries", "512", encodings, "N",
        "maximum number of fields in a hash with the listpack encoding",

@@ -11,6 +11,9 @@
 
 #include "base/node_options.h"
 
+/* The highest settings of idempotent XADD, as in Redis. */
+enum { STREAM_IDMP_DURATION_MAX = 86400, STREAM_IDMP_SIZE_MAX = 10000 };
+
 /* Rows of base/node_options.h, which say what each is. Of what goes into a node of a stream, 0 is
  * no limit. */
 struct container_limits {

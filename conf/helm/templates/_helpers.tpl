@@ -131,7 +131,7 @@ numbers with an exponent. */}}
 {{/* The names and values of the cluster-wide options among 'options', as items of a list. */}}
 {{- define "quorum.clusterOptions" -}}
 {{- range $option, $value := .Values.options }}
-{{- if regexMatch "^(maxmemory(-policy)?|maxdata|evict-at-safe-limit|json-and-search|redis-compat|search-default-(dialect|scorer)|(command|retry|hash|zset|hll-sparse|stream-node)-max-.*|set-max-intset-entries|list-max-.*-size)$" $option }}
+{{- if regexMatch "^(maxmemory(-policy)?|maxdata|evict-at-safe-limit|json-and-search|redis-compat|search-default-(dialect|scorer)|(command|retry|hash|zset|hll-sparse|stream-node)-max-.*|stream-idmp-.*|set-max-intset-entries|list-max-.*-size)$" $option }}
 - {{ $option }}
 - {{ include "quorum.optionValue" $value }}
 {{- end }}

@@ -35,6 +35,8 @@ struct option_row {
 #define BUDGET_growth_bytes_max BUDGET_BYTES_MIN, INT64_MAX, NULL, LEVEL_BUDGETS
 #define BUDGET_retry_bytes_max BUDGET_growth_bytes_max
 #define BUDGET_data_bytes_max RANGE_BYTES, NULL, LEVEL_COLD_VALUES
+#define BUDGET_idmp_duration_s 1, STREAM_IDMP_DURATION_MAX, NULL, LEVEL_LATER_STREAMS
+#define BUDGET_idmp_size_max 1, STREAM_IDMP_SIZE_MAX, NULL, LEVEL_LATER_STREAMS
 #define ROW_budgets(field, type, name)                                                             \
     {(name), offsetof(struct cluster_options, budgets.field), BUDGET_##field},
 #define OPTION(owner, field, type, name, ...) ROW_##owner(field, type, name)

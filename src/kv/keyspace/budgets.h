@@ -7,6 +7,7 @@
 #define QUORUM_KV_KEYSPACE_BUDGETS_H
 
 #include "base/node_options.h"
+#include "kv/container_limits.h"
 
 /* Lower budgets would refuse ordinary commands. */
 enum { BUDGET_STEPS_MIN = 1000 * 1000, BUDGET_BYTES_MIN = 64 * 1024 };

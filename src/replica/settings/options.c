@@ -44,6 +44,8 @@ static void fill_defaults(struct replica_options *options)
     DEFAULT(options->budgets.steps_max, budgets_default.steps_max);
     DEFAULT(options->budgets.growth_bytes_max, budgets_default.growth_bytes_max);
     DEFAULT(options->budgets.retry_bytes_max, budgets_default.retry_bytes_max);
+    DEFAULT(options->budgets.idmp_duration_s, budgets_default.idmp_duration_s);
+    DEFAULT(options->budgets.idmp_size_max, budgets_default.idmp_size_max);
 #undef DEFAULT
 }
 

@@ -43,7 +43,7 @@ UNIT_TEST(config_cluster, the_tables_agree)
         count += is_known;
         buf_deinit(&value);
     }
-    CU_ASSERT_EQUAL(count, 20);
+    CU_ASSERT_EQUAL(count, 22);
     struct cluster_options_change change;
     cluster_options_change_begin(&change, false);
     cluster_options_change_add_limits(&change, &config.replica.limits, &config.replica.budgets,
