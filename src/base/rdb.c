@@ -44,6 +44,8 @@ enum rdb_kind rdb_kind_of(uint8_t type)
     case RDB_STREAM:
     case RDB_STREAM_2:
     case RDB_STREAM_3:
+    case RDB_STREAM_4:
+    case RDB_STREAM_5:
         return RDB_KIND_STREAM;
     default:
         return RDB_KIND_NONE;

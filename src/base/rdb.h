@@ -39,6 +39,8 @@ enum rdb_type {
     /* Hashes whose fields expire. */
     RDB_HASH_TIMED = 24,
     RDB_HASH_TIMED_LISTPACK = 25,
+    RDB_STREAM_4 = 26, /* with idempotent producers */
+    RDB_STREAM_5 = 27, /* with pending entries that no consumer owns */
 };
 
 /* What a value is, however it is packed. */

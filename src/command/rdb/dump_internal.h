@@ -42,6 +42,9 @@ void dump_put_zset(struct buf *out, const struct container *container);
 void dump_get_stream(struct dump_reader *reader, const struct keyspace *keyspace, uint8_t type,
                      struct container *container);
 void dump_put_stream(struct buf *out, const struct container *container);
+/* Appends a whole payload if the stream has receipts or released entries, which need a later type.
+ * The other functions leave receipts out, and give released entries to the consumer "". */
+bool dump_write_later_stream(const struct container *container, struct buf *out);
 /* To write a stream in pieces: write the number of its nodes with entries, then each node just
  * after it was added, and then the end. */
 struct stream;

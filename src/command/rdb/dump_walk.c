@@ -175,6 +175,8 @@ void dump_walk(struct dump_reader *reader, uint8_t type, const struct dump_visit
     case RDB_STREAM:
     case RDB_STREAM_2:
     case RDB_STREAM_3:
+    case RDB_STREAM_4:
+    case RDB_STREAM_5:
         dump_walk_entries(reader, visitor);
         break;
     case RDB_HASH_TIMED_LISTPACK:

@@ -132,5 +132,7 @@ void dump_write(const struct value *value, int64_t epoch_ms, struct buf *out)
         dump_put_footer_of(out, begin, DUMP_VERSION_TIMED);
         return;
     }
-    dump_write_plain(value, out);
+    if (value->type != VALUE_TYPE_STREAM || !dump_write_later_stream(value->container, out)) {
+        dump_write_plain(value, out);
+    }
 }
