@@ -251,6 +251,8 @@ static const char *const later_templates[] = {
     "XREADGROUP GROUP g$c $m COUNT 3 CLAIM 20 STREAMS $q >",
     "XREADGROUP GROUP g$c $m BLOCK 200 CLAIM 50 STREAMS $q $q > >",
     "XACKDEL $q g$c DELREF IDS 1 $j",
+    "XNACK $q g$c FAIL IDS 1 $j FORCE",
+    "XADD $q IDMP $m $i * f v",
     "CONFIG SET hash-max-listpack-entries $i zset-max-listpack-entries $i",
     "CONFIG SET set-max-intset-entries $i stream-node-max-entries $i",
     /* Users who may do nearly everything, and clients who become one of them. */

@@ -146,6 +146,9 @@ static const char *const templates[] = {
     "XREADGROUP GROUP g^ c^ COUNT 2 STREAMS @x 0",
     "XACK @x g^ !-0 !-0 !-1",
     "XAUTOCLAIM @x g^ c^ 0 ! COUNT 2",
+    "XNACK @x g^ FAIL IDS 3 !-0 !-0 !-1 FORCE",
+    "XADD @x IDMP p^ i# * a #",
+    "XADD @x IDMPAUTO p# * a ^",
     "XGROUP CREATECONSUMER @x g^ c#",
     "PEXPIRE ? &0",
     "PERSIST ?",
@@ -173,6 +176,7 @@ static const char *const templates[] = {
     "XSETID @x !-5",
     "XADD @x !-* a #",
     "XGROUP DESTROY @x g^",
+    "XCFGSET @x IDMP-MAXSIZE 1^",
     "XGROUP DELCONSUMER @x g^ c^",
     "XGROUP SETID @x g^ !",
 };
