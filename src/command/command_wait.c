@@ -68,13 +68,15 @@ static bool read_streams(const struct command *command, const struct slice *argu
     struct stream_read read;
     bool is_good = command_read_stream_options(&context, &read);
     buf_deinit(&errors);
-    *out = (struct command_wait){.keys_first = read.streams,
-                                 .keys_count = read.keys_count,
-                                 .type = VALUE_TYPE_STREAM,
-                                 .timeout_ms = read.timeout_ms,
-                                 .group = read.group,
-                                 .count_max = read.count_max,
-                                 .claim_ms = read.claim_ms};
+    *out = (struct command_wait){
+        .keys_first = read.streams,
+        .keys_count = read.keys_count,
+        .type = VALUE_TYPE_STREAM,
+        .timeout_ms = read.timeout_ms,
+        .group = read.group,
+        .count_max = read.quota_arguments[1] != 0 ? 1 : read.count_max,
+        .claim_ms = read.claim_ms,
+        .quota_arguments = {read.quota_arguments[0], read.quota_arguments[1]}};
     return is_good && read.timeout_ms >= 0;
 }
 

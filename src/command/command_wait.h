@@ -23,8 +23,9 @@ struct command_wait {
     int64_t timeout_ms;    /* 0: none */
     uint64_t elements_min; /* a list or sorted set with fewer elements does not end the wait */
     uint32_t group;        /* argument of XREADGROUP, the name; else 0 */
-    uint64_t count_max;    /* entries that XREADGROUP takes; 0: all */
+    uint64_t count_max;    /* entries that XREADGROUP is sure to take; 0: all */
     int64_t claim_ms;      /* it also claims those that have been idle for so long; -1: none */
+    uint32_t quota_arguments[2]; /* the values of MAXCOUNT and MAXSIZE; 0: not given */
 };
 
 /* Reads a timeout in seconds, with a fraction: "ERR timeout is not a float or out of range", "ERR

@@ -20,6 +20,12 @@ static inline bool command_knows_small_options(const struct command_context *con
     return keyspace_level(context->keyspace) >= LEVEL_SMALL_COMMANDS;
 }
 
+/* Whether the stream options of Redis 8.6 and later are in effect. */
+static inline bool command_knows_later_streams(const struct command_context *context)
+{
+    return keyspace_level(context->keyspace) >= LEVEL_LATER_STREAMS;
+}
+
 /* Whether a command follows Redis 7.4 where that differs from 7.0. */
 static inline bool command_follows_7_4(const struct command_context *context)
 {

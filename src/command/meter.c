@@ -387,7 +387,7 @@ static bool stores_arguments(const struct command_context *context)
     enum command_id id = context->command->id;
     return command_needs_memory(context->keyspace, context->command, context->arguments) ||
            id == COMMAND_RENAME || id == COMMAND_RENAMENX || id == COMMAND_XREADGROUP ||
-           id == COMMAND_XCLAIM || id == COMMAND_XAUTOCLAIM;
+           id == COMMAND_XCLAIM || id == COMMAND_XAUTOCLAIM || id == COMMAND_XNACK;
 }
 
 /* Lowers a price for a script's command that sets a string of medium size. Such a string is copied

@@ -172,6 +172,10 @@ enum container_change {
     CONTAINER_SPLICE = 17,
     /* Only told: element is a name, and value has index slices. No name: nothing has changed. */
     CONTAINER_COMMAND = 18,
+    /* Of streams (stream/stream_receipts.h). A receipt's element is its producer. */
+    CONTAINER_SET_IDMP = 19,
+    CONTAINER_ADD_RECEIPT = 20,
+    CONTAINER_REMOVE_RECEIPT = 21,
 };
 
 /* The index that the listener gets for the removal of a field if all later ones move up. */

@@ -102,6 +102,9 @@ bool blocked_streams_ask_for_ids(struct session *session, const struct command_c
         bool is_id = i >= wait.keys_first + wait.keys_count;
         has_dollar |= is_id && slice_equals(run->arguments[i], SLICE_LITERAL("$"));
         arguments[i] = is_id ? SLICE_LITERAL("+") : run->arguments[i];
+        if (i > 0 && (i == wait.quota_arguments[0] || i == wait.quota_arguments[1])) {
+            arguments[i] = SLICE_LITERAL("9223372036854775807"); /* Every stream has to answer. */
+        }
     }
     if (has_dollar) {
         forward_try_again(session, arguments, run->arguments_count);
@@ -314,6 +317,12 @@ void blocked_streams_try(struct executor *executor, struct blocked_key *key)
                 blocked_try(place);
             }
             continue;
+        }
+        if (is_here && client->state == BLOCKED_PARKED && client->wait.claim_ms >= 0 &&
+            stream_wait_has_released(replica_keyspace(executor->replica), key->database,
+                                     blocked_key_name(key),
+                                     client->arguments[client->wait.group])) {
+            blocked_wake_in(place->client, 1); /* blocked_streams_look then finds them */
         }
         struct share *share =
             find_share(executor, key, client->arguments[client->wait.group], shares, &count);

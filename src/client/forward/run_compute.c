@@ -55,7 +55,8 @@ static void reply_with(void *context, struct slice reply)
     buf_append_slice(run_begin_reply(computing->run).out, reply);
 }
 
-static void add_piece(void *context, uint32_t position, const struct slice *words, uint32_t count)
+static struct slice add_piece(void *context, uint32_t position, const struct slice *words,
+                              uint32_t count)
 {
     const struct computing *computing = context;
     struct run *run = computing->run;
@@ -64,6 +65,7 @@ static void add_piece(void *context, uint32_t position, const struct slice *word
     }
     run_add_piece(run, share_of(run, position),
                   &(struct piece){computing->arguments, words, count});
+    return slice_of(NULL, 0);
 }
 
 static struct across_host host_of(struct computing *computing)

@@ -78,7 +78,8 @@ bool run_merge(struct run *run, const struct step *step, struct reply *reply)
                                    .replies = run_words(run, step->tape_size),
                                    .prng = &run->session->executor->prng,
                                    .cursor = step->number,
-                                   .keyspace = replica_keyspace(run->replica)};
+                                   .keyspace = replica_keyspace(run->replica),
+                                   .quota = step->number};
     bool is_whole = true;
     for (size_t i = 0; i < step->tape_size; i++) {
         if (!run->shares[tape[i]]->has_left) {

@@ -9,6 +9,8 @@
 #include "client/forward/run_search.h"
 #include "client/scripting/remote_scripts.h"
 #include "command/acl/acl_user.h"
+#include "command/across/across.h"
+#include "replica/apply/run.h"
 #include "replica/shard/shard_identity.h"
 
 #define ERROR_TOO_LARGE                                                                            \
@@ -33,6 +35,7 @@ static void plan_watch(struct run *run, const struct command_arguments *argument
 static void plan_command(struct run *run, const struct command *command,
                          const struct command_arguments *arguments)
 {
+    const struct command_context given = run_context(command, arguments, NULL, NULL);
     run->is_read = command->class == COMMAND_CLASS_READ;
     run->claims_all = run_concerns_all_shards(run, command, arguments);
     run->planning.walks_keys = command->across == ACROSS_ALL_SHARDS && run_is_confined(run);
@@ -41,7 +44,7 @@ static void plan_command(struct run *run, const struct command *command,
     if (command->across == ACROSS_ALL_SHARDS || command->across == ACROSS_SPLIT) {
         run->is_unmetered = !run->is_read;
         run_split(run, command, arguments);
-    } else if (command->across == ACROSS_LEND) {
+    } else if (command->across == ACROSS_LEND || across_is_sequential(&given)) {
         run_lend_begin(run);
         run_lend_plan(run, command, arguments);
         run_lend_widen(run);

@@ -86,7 +86,7 @@ static void split_by_keys(struct run *run, const struct command_context *given,
                           const struct across_layout *layout)
 {
     const struct command *command = given->command;
-    (void)run_add_step(run, command->merge);
+    run_add_step(run, command->merge)->number = layout->quota;
     struct slice *words = run_words(run, arguments->count);
     struct share *share = NULL;
     for (uint32_t from = 0, to = 0; to <= layout->count; to++) {

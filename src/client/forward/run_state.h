@@ -50,8 +50,9 @@ struct step {
     /* In run.tape: the position of a share for each piece, or the reply of MERGE_LOCAL. */
     size_t tape_at;
     size_t tape_size;
-    uint64_t number; /* SCAN's cursor, the number in CLIENT SESSION, or EXEC's count of replies */
-    bool opens_exec; /* in a pipeline: the tape has the shares whose replies are in an array */
+    /* SCAN's cursor, XREAD's quota, the number in CLIENT SESSION, or EXEC's count of replies. */
+    uint64_t number;
+    bool opens_exec;     /* in a pipeline: the tape has the shares whose replies are in an array */
     bool can_run_unlent; /* in a lent pipeline: as in struct cut_item */
 };
 

@@ -27,6 +27,7 @@ struct across_layout {
     uint32_t step;
     bool has_ids;   /* one for each key follows the keys */
     uint32_t group; /* the position of XREADGROUP's group */
+    uint64_t quota; /* for MERGE_STREAMS: MAXCOUNT and MAXSIZE in 32 bits each; 0: none */
 };
 
 /* Also checks what the pieces would not notice, such as a missing value. False: given->reply has
@@ -34,6 +35,9 @@ struct across_layout {
 MUST_CHECK bool across_find_layout(const struct command_context *given, struct across_layout *out);
 /* The same for a command that across_find_layout has accepted before. */
 struct across_layout across_layout_of(const struct command_context *given);
+
+/* Whether each piece depends on the replies to the earlier ones, so that it needs lent values. */
+bool across_is_sequential(const struct command_context *given);
 
 /* Writes the command for the keys from one position to before another, and returns the number of
  * its words. There must be room for as many words as given has. */
@@ -51,6 +55,7 @@ struct across_pieces {
     /* MERGE_SCAN: the client's cursor, and any keyspace with the cluster's hash seed. */
     uint64_t cursor;
     const struct keyspace *keyspace;
+    uint64_t quota; /* MERGE_STREAMS: that of the layout */
 };
 
 /* Appends the reply to the whole command, which is the first error if there is one. */
@@ -70,7 +75,9 @@ struct across_host {
     void (*write)(void *context, uint32_t position, const struct slice *words, uint32_t count);
     /* Either the command gets this reply, or the replies to its pieces are merged as streams. */
     void (*reply)(void *context, struct slice reply);
-    void (*piece)(void *context, uint32_t position, const struct slice *words, uint32_t count);
+    /* A host for across_is_sequential returns the piece's reply, borrowed until the next call. */
+    struct slice (*piece)(void *context, uint32_t position, const struct slice *words,
+                          uint32_t count);
 };
 
 /* First the looks, and then what follows from their replies. across_find_layout must have accepted

@@ -173,6 +173,33 @@ static void look_xreadgroup(const struct across_host *host, const struct command
     }
 }
 
+/* Each stream is read with what the earlier ones have left of MAXCOUNT and MAXSIZE. These options
+ * are repeated before STREAMS, because the last value counts. */
+static void read_within_quota(const struct across_host *host, const struct command_context *given,
+                              struct stream_read read)
+{
+    static const char *const names[] = {"count", "maxcount", "maxsize"};
+    enum { OPTIONS = sizeof(names) / sizeof(names[0]) };
+    char digits[OPTIONS][NUMBER_INT64_BYTES];
+    struct slice *words = mem_alloc((read.streams + 2 * OPTIONS + 2) * sizeof(*words));
+    memcpy(words, given->arguments, read.streams * sizeof(*words));
+    for (uint32_t i = 0; i < read.keys_count && !stream_quota_is_spent(&read.quota); i++) {
+        const uint64_t values[] = {min_u64(read.count_max, read.quota.count), read.quota.count,
+                                   read.quota.bytes};
+        uint32_t count = read.streams - 1;
+        for (size_t j = 0; j < OPTIONS; j++) {
+            words[count++] = slice_of_string(names[j]);
+            words[count++] = slice_of(digits[j], number_format_uint64(values[j], digits[j]));
+        }
+        words[count++] = given->arguments[read.streams - 1];
+        words[count++] = given->arguments[read.streams + i];
+        words[count++] = given->arguments[read.streams + read.keys_count + i];
+        const struct slice reply = host->piece(host->context, i, words, count);
+        (void)stream_quota_take_reply(&read.quota, reply, NULL);
+    }
+    mem_free(words);
+}
+
 /* If one stream would be refused, only that one is read, so nothing is delivered. */
 static void compute_xreadgroup(const struct across_host *host, const struct command_context *given)
 {
@@ -187,11 +214,18 @@ static void compute_xreadgroup(const struct across_host *host, const struct comm
            command_read_group_place(&context, keys.first + keys.count + bad, &id)) {
         bad++;
     }
+    struct stream_read read;
+    const bool has_quota =
+        bad == keys.count && keys.quota != 0 && command_read_stream_options(&context, &read);
     buf_deinit(&error);
+    if (has_quota) {
+        read_within_quota(host, given, read);
+        return;
+    }
     struct slice *words = mem_alloc(given->arguments_count * sizeof(*words));
     for (uint32_t i = 0; i < keys.count; i++) {
         if (bad == keys.count || i == bad) {
-            host->piece(host->context, i, words, across_cut(given, &keys, i, i + 1, words));
+            (void)host->piece(host->context, i, words, across_cut(given, &keys, i, i + 1, words));
         }
     }
     mem_free(words);

@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "base/number.h"
 #include "command/scan_options.h"
+#include "command/stream/stream_quota.h"
 #include "kv/keyspace/dict.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "wire/reply_reader.h"
@@ -35,6 +36,24 @@ static void concatenate(const struct across_pieces *pieces, bool may_be_null, st
     }
     for (size_t i = 0; i < pieces->count; i++) {
         buf_append_slice(reply->out, pieces->replies[i]);
+    }
+}
+
+/* Each piece of XREAD had the whole quota, so together they have at least the entries that fit. */
+static void concatenate_within_quota(const struct across_pieces *pieces, struct reply *reply)
+{
+    struct stream_quota quota = {true, pieces->quota >> 32, pieces->quota & UINT32_MAX};
+    const size_t begin = reply_deferred_begin(reply);
+    uint64_t count = 0;
+    bool is_map = false;
+    for (size_t i = 0; i < pieces->count; i++) {
+        count += stream_quota_take_reply(&quota, pieces->replies[i], reply->out);
+        is_map |= reply_take(&pieces->replies[i]).kind == REPLY_KIND_MAP;
+    }
+    if (count == 0) {
+        reply_null_array(reply);
+    } else {
+        (is_map ? reply_deferred_map : reply_deferred_array)(reply, begin, count);
     }
 }
 
@@ -103,8 +122,14 @@ void across_merge(const struct across_pieces *pieces, struct reply *reply)
         add_up(pieces, reply);
         return;
     case MERGE_ARRAYS:
+        concatenate(pieces, false, reply);
+        return;
     case MERGE_STREAMS:
-        concatenate(pieces, pieces->merge == MERGE_STREAMS, reply);
+        if (pieces->quota != 0) {
+            concatenate_within_quota(pieces, reply);
+        } else {
+            concatenate(pieces, true, reply);
+        }
         return;
     case MERGE_RANDOM:
         pick(pieces, reply);

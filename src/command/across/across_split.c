@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/hash_slot.h"
 #include "base/level.h"
+#include "base/min_max.h"
 #include "command/command_keys.h"
 #include "command/command_support.h"
 #include "command/command_wait.h"
@@ -58,10 +59,14 @@ uint64_t across_find_count(const struct command_context *given)
 static bool find_streams(struct command_context *context, struct across_layout *out)
 {
     struct stream_read read;
+    context->keyspace = NULL; /* The pieces refuse options that their feature level lacks. */
     if (!command_read_stream_options(context, &read)) {
         return false;
     }
-    *out = (struct across_layout){read.streams, read.keys_count, 1, true, read.group};
+    const uint64_t quota =
+        min_u64(read.quota.count, UINT32_MAX) << 32 | min_u64(read.quota.bytes, UINT32_MAX);
+    *out = (struct across_layout){read.streams, read.keys_count, 1,
+                                  true,         read.group,      read.quota.is_limited ? quota : 0};
     return true;
 }
 
@@ -93,6 +98,18 @@ struct across_layout across_layout_of(const struct command_context *given)
     bool is_valid = across_find_layout(given, &layout);
     ASSERT(is_valid);
     return layout;
+}
+
+bool across_is_sequential(const struct command_context *given)
+{
+    struct buf error = {0};
+    struct command_context context = *given;
+    struct across_layout layout;
+    context.reply = &(struct reply){.out = &error};
+    const bool is_sequential = given->command->across == ACROSS_GROUP_READ &&
+                               find_streams(&context, &layout) && layout.quota != 0;
+    buf_deinit(&error);
+    return is_sequential;
 }
 
 uint32_t across_cut(const struct command_context *given, const struct across_layout *layout,

@@ -97,6 +97,9 @@ struct dump_group dump_get_group(struct bytes_reader *reader, uint32_t type)
         (void)dump_get_consumer(reader, type);
     }
     group.consumers = since(reader, begin);
+    if (type >= RDB_STREAM_5) {
+        group.released = dump_get_pending_list(reader, false);
+    }
     return group;
 }
 
@@ -119,9 +122,12 @@ bool dump_walk_group(const struct dump_group *group, const struct dump_group_vis
     }
     uint64_t owned = 0;
     reader = bytes_reader_of(group->consumers);
-    for (uint64_t i = 0; i < group->consumers_count && is_good; i++) {
-        const struct dump_consumer consumer = dump_get_consumer(&reader, group->type);
-        is_good = visitor->consumer(visitor->context, &consumer);
+    for (uint64_t i = 0; i < group->consumers_count + (group->released.count > 0) && is_good; i++) {
+        const bool is_released = i == group->consumers_count;
+        const struct dump_consumer consumer =
+            is_released ? (struct dump_consumer){.pending = group->released}
+                        : dump_get_consumer(&reader, group->type);
+        is_good = visitor->consumer(visitor->context, is_released ? NULL : &consumer);
         for (struct bytes_reader ids = bytes_reader_of(consumer.pending.items);
              is_good && bytes_left(&ids) > 0; owned++) {
             const struct stream_id id = dump_get_raw_id(&ids);
@@ -135,4 +141,64 @@ bool dump_walk_group(const struct dump_group *group, const struct dump_group_vis
     }
     mem_free(all);
     return is_good && owned == count;
+}
+
+/* ---- Receipts ---- */
+
+/* visit may be NULL. */
+static bool walk_producers(struct bytes_reader *reader,
+                           bool (*visit)(void *context, const struct stream_receipt *encoded),
+                           void *context)
+{
+    for (uint64_t producers = rdb_get_length(reader); producers > 0 && !reader->bad; producers--) {
+        struct stream_receipt receipt = {.producer = get_encoded(reader)};
+        for (uint64_t left = rdb_get_length(reader); left > 0 && !reader->bad; left--) {
+            receipt.name = get_encoded(reader);
+            receipt.id = dump_get_id(reader);
+            if (visit != NULL && !visit(context, &receipt)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+struct dump_receipts dump_get_receipts(struct bytes_reader *reader, uint32_t type)
+{
+    struct dump_receipts receipts = {.idmp = DUMP_IDMP_UNUSED};
+    if (type < RDB_STREAM_4) {
+        return receipts;
+    }
+    struct stream_idmp *idmp = &receipts.idmp;
+    idmp->duration_s = rdb_get_length(reader);
+    idmp->size_max = rdb_get_length(reader);
+    if (idmp->duration_s == 0 && idmp->size_max == 0) {
+        *idmp = DUMP_IDMP_UNUSED; /* The stream has no settings of its own. */
+    }
+    const uint8_t *begin = reader->at;
+    (void)walk_producers(reader, NULL, NULL);
+    receipts.producers = since(reader, begin);
+    idmp->added = rdb_get_length(reader);
+    idmp->duplicates = rdb_get_length(reader);
+    receipts.is_used = receipts.producers.size > 1 || idmp->added > 0 || idmp->duplicates > 0 ||
+                       idmp->duration_s != DUMP_IDMP_UNUSED.duration_s ||
+                       idmp->size_max != DUMP_IDMP_UNUSED.size_max;
+    return receipts;
+}
+
+void dump_put_receipts(struct buf *out, const struct stream_idmp *idmp, struct slice producers)
+{
+    rdb_put_length(out, idmp->duration_s);
+    rdb_put_length(out, idmp->size_max);
+    pause_append(out, producers.size > 0 ? producers : SLICE_LITERAL("\0"));
+    rdb_put_length(out, idmp->added);
+    rdb_put_length(out, idmp->duplicates);
+}
+
+bool dump_walk_receipts(const struct dump_receipts *receipts,
+                        bool (*visit)(void *context, const struct stream_receipt *encoded),
+                        void *context)
+{
+    struct bytes_reader reader = bytes_reader_of(receipts->producers);
+    return walk_producers(&reader, visit, context);
 }

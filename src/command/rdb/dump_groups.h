@@ -2,14 +2,13 @@
  * its consumer groups. dump_stream_write.c describes the format.
  *
  * As in dump_walk.h, the input is untrusted, and what is accepted is replicated behaviour. Reading
- * allocates nothing and borrows the input. Later versions of the format than RDB_STREAM_3 only
- * append to a group and to the stream, so their readers use these functions too.
+ * allocates nothing and borrows the input.
  */
 #ifndef QUORUM_COMMAND_RDB_DUMP_GROUPS_H
 #define QUORUM_COMMAND_RDB_DUMP_GROUPS_H
 
 #include "base/bytes.h"
-#include "kv/stream/stream_id.h"
+#include "kv/stream/stream_receipts.h"
 
 /* All dump_get functions set reader->bad if the input is malformed. type is an enum rdb_type. */
 
@@ -60,12 +59,14 @@ struct dump_group {
     uint64_t entries_read; /* UINT64_MAX in RDB_STREAM, which lacks it */
     struct dump_pending_list pending;
     uint64_t consumers_count;
-    struct slice consumers; /* for dump_get_consumer */
+    struct slice consumers;            /* for dump_get_consumer */
+    struct dump_pending_list released; /* from RDB_STREAM_5 on, in the order of release */
 };
 
 struct dump_group dump_get_group(struct bytes_reader *reader, uint32_t type);
 
-/* Each consumer is visited before its pending entries. Returning false ends the walk. */
+/* Each consumer is visited before its pending entries. Released entries come last, after a visit
+ * of the consumer NULL. Returning false ends the walk. */
 struct dump_group_visitor {
     bool (*consumer)(void *context, const struct dump_consumer *consumer);
     bool (*pending)(void *context, const struct dump_pending *pending);
@@ -73,8 +74,29 @@ struct dump_group_visitor {
 };
 
 /* Walks a group that was read without an error. False: the visitor has ended the walk, or the
- * pending entries are out of order, or one of them does not have exactly one owner. */
+ * pending entries are out of order, or one of them is not in exactly one further list. */
 bool dump_walk_group(const struct dump_group *group, const struct dump_group_visitor *visitor);
+
+/* The settings that Redis stores for a stream that has never used receipts. */
+#define DUMP_IDMP_UNUSED ((struct stream_idmp){.duration_s = 100, .size_max = 100})
+
+/* What follows the groups from RDB_STREAM_4 on. For an earlier type, nothing is read. */
+struct dump_receipts {
+    struct stream_idmp idmp;
+    struct slice producers; /* begins with their number */
+    bool is_used;           /* it differs from DUMP_IDMP_UNUSED without producers */
+};
+
+struct dump_receipts dump_get_receipts(struct bytes_reader *reader, uint32_t type);
+
+/* Appends the same. An empty slice of producers stands for none. */
+void dump_put_receipts(struct buf *out, const struct stream_idmp *idmp, struct slice producers);
+
+/* Visits receipts that were read without an error. The producer and the name are still encoded as
+ * RDB strings. False: the visitor has returned false. */
+bool dump_walk_receipts(const struct dump_receipts *receipts,
+                        bool (*visit)(void *context, const struct stream_receipt *encoded),
+                        void *context);
 
 /* Compares two struct stream_id, for bsearch. */
 int dump_compare_ids(const void *one, const void *other);

@@ -14,6 +14,7 @@ struct builder {
     struct stream_group *group;
     struct stream_consumer *consumer;
     struct buf name;
+    struct buf producer;
 };
 
 /* ---- Entries ---- */
@@ -55,6 +56,10 @@ static struct slice decode_name(struct builder *builder, struct slice encoded)
 static bool add_consumer(void *context, const struct dump_consumer *consumer)
 {
     struct builder *builder = context;
+    if (consumer == NULL) {
+        builder->consumer = NULL;
+        return true;
+    }
     const struct slice name = decode_name(builder, consumer->name);
     if (builder->reader->bad || stream_consumer_find(builder->group, name) != NULL) {
         return false;
@@ -69,6 +74,10 @@ static bool add_consumer(void *context, const struct dump_consumer *consumer)
 static bool add_pending(void *context, const struct dump_pending *pending)
 {
     struct builder *builder = context;
+    if (builder->consumer == NULL) {
+        stream_pending_release(builder->group, pending->id, pending->deliveries);
+        return true;
+    }
     stream_pending_put(builder->group,
                        &(struct stream_pending){.id = pending->id,
                                                 .consumer = builder->consumer,
@@ -96,12 +105,46 @@ static bool add_group(struct builder *builder, uint8_t type)
                            &(struct dump_group_visitor){add_consumer, add_pending, builder});
 }
 
+/* ---- Receipts ---- */
+
+/* Each receipt stores its producer's name again, which counts against the limit for texts. */
+static bool add_receipt(void *context, const struct stream_receipt *encoded)
+{
+    struct builder *builder = context;
+    struct dump_reader *reader = builder->reader;
+    struct bytes_reader bytes = bytes_reader_of(encoded->producer);
+    const struct stream_receipt receipt = {dump_decode_text(reader, &bytes, &builder->producer),
+                                           decode_name(builder, encoded->name), encoded->id};
+    if (reader->bad || receipt.producer.size > reader->room) {
+        return false;
+    }
+    reader->room -= receipt.producer.size;
+    stream_receipt_put(builder->stream, &receipt);
+    return true;
+}
+
+static bool add_receipts(struct builder *builder, uint8_t type)
+{
+    const struct dump_receipts receipts = dump_get_receipts(&builder->reader->bytes, type);
+    if (builder->reader->bytes.bad || !stream_idmp_is_valid(&receipts.idmp)) {
+        return false;
+    }
+    if (receipts.is_used) {
+        stream_set_idmp(builder->stream, &receipts.idmp);
+    }
+    return dump_walk_receipts(&receipts, add_receipt, builder);
+}
+
 void dump_get_stream(struct dump_reader *reader, const struct keyspace *keyspace, uint8_t type,
                      struct container *container)
 {
     /* The nodes stay as they are, however few entries go into one of this cluster's own. */
     static const struct container_limits none = {.stream_entries_max = 0, .stream_bytes_max = 0};
     const uint32_t level = keyspace_level(keyspace);
+    if (type >= RDB_STREAM_4 && level < LEVEL_LATER_STREAMS) {
+        reader->bad = true;
+        return;
+    }
     struct builder builder = {.reader = reader,
                               .stream = stream_of(container),
                               .limits =
@@ -122,5 +165,7 @@ void dump_get_stream(struct dump_reader *reader, const struct keyspace *keyspace
     for (uint64_t left = dump_get_length(reader); left > 0 && !reader->bad; left--) {
         reader->bad = !add_group(&builder, type);
     }
+    reader->bad = reader->bad || !add_receipts(&builder, type);
     buf_deinit(&builder.name);
+    buf_deinit(&builder.producer);
 }

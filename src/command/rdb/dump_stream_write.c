@@ -7,16 +7,22 @@
  *     ENTRY_SAME_FIELDS: the values; else the number of fields, and each with its value,
  *     the number of elements so far
  *
- * Behind the nodes come the numbers of the stream and its groups.
+ * Behind the nodes come the numbers of the stream and its groups, and from RDB_STREAM_4 on its
+ * receipts.
  */
 #include "base/dump_stream.h"
+#include "base/mem.h"
 #include "base/min_max.h"
 #include "base/pause.h"
+#include "base/sort.h"
+#include "command/rdb/dump_groups.h"
 #include "command/rdb/dump_internal.h"
 #include "kv/stream/stream_group.h"
 
 enum {
     BYTE_BITS = 8,
+    VERSION_OF_STREAM_4 = 13,
+    VERSION_OF_STREAM_5 = 14,
     TEXT_6_BITS_END = 1 << 6,
     TEXT_12_BITS_END = 1 << 12,
     ELEMENT_BYTES_MAX = 16, /* of a number, and of what stands around a text */
@@ -198,12 +204,10 @@ static void put_id(struct buf *out, struct stream_id id)
     rdb_put_length(out, id.seq);
 }
 
-static void put_consumer(struct buf *out, const struct stream_consumer *consumer)
+/* Appends the IDs of one consumer. */
+static void put_owned(struct buf *out, const struct stream_consumer *consumer)
 {
     struct stream_pending pending = {.id = STREAM_ID_MIN};
-    rdb_put_text(out, stream_consumer_name(consumer));
-    bytes_put_u64(out, (uint64_t)stream_consumer_seen_ms(consumer));
-    rdb_put_length(out, stream_consumer_pending_count(consumer));
     for (bool is_more = true;
          is_more && stream_consumer_pending_from(consumer, pending.id, &pending);
          is_more = stream_id_step_up(&pending.id)) {
@@ -211,24 +215,117 @@ static void put_consumer(struct buf *out, const struct stream_consumer *consumer
     }
 }
 
-static void put_group(struct buf *out, const struct stream_group *group)
+static void put_consumer_head(struct buf *out, const struct stream_consumer *consumer, uint8_t type)
 {
+    rdb_put_text(out, stream_consumer_name(consumer));
+    bytes_put_u64(out, (uint64_t)stream_consumer_seen_ms(consumer));
+    if (type >= RDB_STREAM_3) {
+        bytes_put_u64(out, (uint64_t)stream_consumer_active_ms(consumer));
+    }
+}
+
+static int compare_ranks(const void *one, const void *other)
+{
+    const int64_t first = ((const struct stream_pending *)one)->delivered_ms;
+    const int64_t second = ((const struct stream_pending *)other)->delivered_ms;
+    return (first > second) - (first < second);
+}
+
+/* Appends the pending entries of a group, and the IDs of the released ones to released. */
+static void put_pending(struct buf *out, const struct stream_group *group, struct buf *released)
+{
+    struct stream_pending *ranked =
+        mem_alloc((stream_group_released_count(group) + 1) * sizeof(*ranked));
+    size_t count = 0;
     struct stream_pending pending = {.id = STREAM_ID_MIN};
-    rdb_put_text(out, stream_group_name(group));
-    put_id(out, stream_group_last_id(group));
-    rdb_put_length(out, (uint64_t)stream_group_entries_read(group));
     rdb_put_length(out, stream_group_pending_count(group));
     for (bool is_more = true; is_more && stream_pending_from(group, pending.id, &pending);
          is_more = stream_id_step_up(&pending.id)) {
         put_raw_id(out, pending.id);
-        bytes_put_u64(out, (uint64_t)pending.delivered_ms);
+        bytes_put_u64(out, pending.consumer == NULL ? 0 : (uint64_t)pending.delivered_ms);
         rdb_put_length(out, pending.deliveries);
+        if (pending.consumer == NULL) {
+            ranked[count++] = pending;
+        }
     }
-    rdb_put_length(out, stream_consumers_count(group));
-    for (uint32_t i = 0; i < stream_consumers_count(group); i++) {
-        put_consumer(out, stream_consumer_at(group, i));
+    sort_stable(ranked, count, sizeof(*ranked), compare_ranks);
+    for (size_t i = 0; i < count; i++) {
+        put_raw_id(released, ranked[i].id);
     }
+    mem_free(ranked);
 }
+
+/* Before RDB_STREAM_5, the consumer "" owns the released entries. It is first by name. */
+static void put_group(struct buf *out, const struct stream_group *group, uint8_t type)
+{
+    const uint64_t adopted = type < RDB_STREAM_5 ? stream_group_released_count(group) : 0;
+    const bool adds_owner = adopted > 0 && stream_consumer_find(group, SLICE_LITERAL("")) == NULL;
+    struct buf released = {0};
+    rdb_put_text(out, stream_group_name(group));
+    put_id(out, stream_group_last_id(group));
+    rdb_put_length(out, (uint64_t)stream_group_entries_read(group));
+    put_pending(out, group, &released);
+    rdb_put_length(out, (uint64_t)stream_consumers_count(group) + adds_owner);
+    if (adds_owner) {
+        rdb_put_text(out, SLICE_LITERAL(""));
+        bytes_put_u64(out, 0);
+        rdb_put_length(out, adopted);
+        pause_append(out, buf_slice(&released));
+    }
+    for (uint32_t i = 0; i < stream_consumers_count(group); i++) {
+        const struct stream_consumer *consumer = stream_consumer_at(group, i);
+        const bool adopts = i == 0 && adopted > 0 && !adds_owner;
+        put_consumer_head(out, consumer, type);
+        rdb_put_length(out, stream_consumer_pending_count(consumer) + (adopts ? adopted : 0));
+        put_owned(out, consumer);
+        if (adopts) {
+            pause_append(out, buf_slice(&released));
+        }
+    }
+    if (type >= RDB_STREAM_5) {
+        rdb_put_length(out, stream_group_released_count(group));
+        pause_append(out, buf_slice(&released));
+    }
+    buf_deinit(&released);
+}
+
+/* ---- Receipts ---- */
+
+struct producers {
+    struct buf bytes;
+    uint64_t count;
+};
+
+static void put_producer(void *context, struct slice name, uint64_t count)
+{
+    struct producers *producers = context;
+    rdb_put_text(&producers->bytes, name);
+    rdb_put_length(&producers->bytes, count);
+    producers->count++;
+}
+
+static void put_receipt(void *context, const struct stream_receipt *receipt)
+{
+    struct producers *producers = context;
+    rdb_put_text(&producers->bytes, receipt->name);
+    put_id(&producers->bytes, receipt->id);
+}
+
+static void put_receipts(struct buf *out, const struct stream *stream)
+{
+    struct producers producers = {0};
+    struct buf count = {0};
+    stream_receipts_visit(stream, 0,
+                          &(struct stream_receipts_visitor){put_producer, put_receipt, &producers});
+    rdb_put_length(&count, producers.count);
+    pause_insert(&producers.bytes, 0, buf_slice(&count));
+    dump_put_receipts(out, stream_idmp(stream) != NULL ? stream_idmp(stream) : &DUMP_IDMP_UNUSED,
+                      buf_slice(&producers.bytes));
+    buf_deinit(&count);
+    buf_deinit(&producers.bytes);
+}
+
+/* ---- Whole streams ---- */
 
 void dump_put_stream_node(struct buf *out, const struct stream *stream)
 {
@@ -237,7 +334,7 @@ void dump_put_stream_node(struct buf *out, const struct stream *stream)
     (void)put_entries(out, &walk, true);
 }
 
-void dump_put_stream_end(struct buf *out, const struct stream *stream)
+static void put_end(struct buf *out, const struct stream *stream, uint8_t type)
 {
     const struct stream_head *head = stream_head(stream);
     rdb_put_length(out, head->length);
@@ -247,11 +344,20 @@ void dump_put_stream_end(struct buf *out, const struct stream *stream)
     rdb_put_length(out, head->entries_added);
     rdb_put_length(out, stream_groups_count(stream));
     for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
-        put_group(out, stream_group_at(stream, i));
+        put_group(out, stream_group_at(stream, i), type);
+    }
+    if (type >= RDB_STREAM_4) {
+        put_receipts(out, stream);
     }
 }
 
-static void put_stream(struct buf *out, const struct container *container, bool is_former)
+void dump_put_stream_end(struct buf *out, const struct stream *stream)
+{
+    put_end(out, stream, RDB_STREAM_2);
+}
+
+static void put_stream(struct buf *out, const struct container *container, uint8_t type,
+                       bool is_former)
 {
     const struct stream *stream = stream_of_const(container);
     /* About what it needs: a buffer of many megabytes that grows in steps costs as much again. */
@@ -264,18 +370,36 @@ static void put_stream(struct buf *out, const struct container *container, bool 
     rdb_put_length(&count, is_former ? stream_nodes_count(stream) : nodes_count);
     pause_insert(out, begin, buf_slice(&count));
     buf_deinit(&count);
-    dump_put_stream_end(out, stream);
+    put_end(out, stream, type);
 }
 
 void dump_put_stream(struct buf *out, const struct container *container)
 {
-    put_stream(out, container, false);
+    put_stream(out, container, RDB_STREAM_2, false);
+}
+
+bool dump_write_later_stream(const struct container *container, struct buf *out)
+{
+    const struct stream *stream = stream_of_const(container);
+    bool has_released = false;
+    for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
+        has_released |= stream_group_released_count(stream_group_at(stream, i)) > 0;
+    }
+    if (!has_released && stream_idmp(stream) == NULL) {
+        return false;
+    }
+    const size_t begin = buf_size(out);
+    const uint8_t type = has_released ? RDB_STREAM_5 : RDB_STREAM_4;
+    bytes_put_u8(out, type);
+    put_stream(out, container, type, false);
+    dump_put_footer_of(out, begin, has_released ? VERSION_OF_STREAM_5 : VERSION_OF_STREAM_4);
+    return true;
 }
 
 void dump_write_former_stream(const struct value *value, struct buf *out)
 {
     size_t begin = buf_size(out);
     bytes_put_u8(out, (uint8_t)dump_plain_type(value));
-    put_stream(out, value->container, true);
+    put_stream(out, value->container, RDB_STREAM_2, true);
     dump_put_footer(out, begin);
 }

@@ -1,6 +1,7 @@
 /* effects_stream.c -- what happened to a stream and its consumer groups: see effects.h.
  *
- * Not told is when a consumer was last heard of, if it got nothing.
+ * Not told is when a consumer was last heard of, if it got nothing. Redis 7.0 has no receipts, so
+ * they are left out. It gets a released entry as one of the consumer "", delivered at time 0.
  *
  * A stream can reach states that XSETID, XGROUP and XCLAIM refuse or ignore as arguments. The
  * reader then gets the whole stream with RESTORE (needs_restore).
@@ -129,18 +130,20 @@ static void add_group(struct effects *effects, const struct element_change *chan
 static void add_pending(struct effects *effects, const struct element_change *change,
                         const struct stream *stream)
 {
-    const struct stream_consumer *consumer = stream_noted_consumer(stream, change->index);
-    const uint8_t *numbers = change->element.bytes + sizeof(struct stream_id);
-    int64_t delivered_ms = (int64_t)bytes_read_u64(numbers);
+    const struct stream_pending pending = stream_noted_pending(change);
+    const bool is_released = pending.consumer == NULL;
+    /* XCLAIM would remove a deleted entry from the reader's list. */
+    effects->before.needs_restore |= is_released && !stream_find(stream, pending.id, NULL);
     begin(effects, change, "XCLAIM", 12);
-    effects_put(effects, stream_group_name(stream_consumer_group(consumer)));
-    effects_put(effects, stream_consumer_name(consumer));
+    effects_put(effects, stream_group_name(stream_noted_group(stream, change->index)));
+    effects_put(effects, command_pending_owner(&pending));
     effects_put_number(effects, 0);
-    effects_put_id(effects, id_of(change->element));
+    effects_put_id(effects, pending.id);
     effects_put_word(effects, "TIME");
-    effects_put_number(effects, delivered_ms - keyspace_epoch(effects->keyspace));
+    effects_put_number(effects,
+                       is_released ? 0 : pending.delivered_ms - keyspace_epoch(effects->keyspace));
     effects_put_word(effects, "RETRYCOUNT");
-    put_counter(effects, (int64_t)bytes_read_u64(numbers + sizeof(uint64_t)), 0);
+    put_counter(effects, (int64_t)pending.deliveries, 0);
     effects_put_word(effects, "FORCE");
     effects_put_word(effects, "JUSTID");
 }
@@ -187,6 +190,10 @@ void effects_of_stream(struct effects *effects, const struct element_change *cha
         break;
     case CONTAINER_ADD_CONSUMER:
     case CONTAINER_REMOVE_CONSUMER:
+        /* The reader would also remove the released entries with the consumer "". */
+        effects->before.needs_restore |=
+            change->kind == CONTAINER_REMOVE_CONSUMER && change->value.size == 0 &&
+            stream_group_released_count(stream_group_find(stream, change->element)) > 0;
         begin_group(effects, change,
                     change->kind == CONTAINER_ADD_CONSUMER ? "CREATECONSUMER" : "DELCONSUMER", 5);
         effects_put(effects, change->value);
@@ -198,6 +205,9 @@ void effects_of_stream(struct effects *effects, const struct element_change *cha
         remove_pending(effects, change, stream);
         break;
     case CONTAINER_SET_CONSUMER:
+    case CONTAINER_SET_IDMP:
+    case CONTAINER_ADD_RECEIPT:
+    case CONTAINER_REMOVE_RECEIPT:
     case CONTAINER_END_NODE: /* where nodes end is each server's own affair */
     case CONTAINER_PUSH_HEAD:
     case CONTAINER_INSERT:

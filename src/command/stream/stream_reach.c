@@ -33,6 +33,8 @@ enum stream_reach command_stream_reach(const struct command *command)
     case COMMAND_XREADGROUP:
     case COMMAND_XCLAIM:
     case COMMAND_XAUTOCLAIM:
+    case COMMAND_XNACK:
+    case COMMAND_XIDMPRECORD:
     case COMMAND_XINFO_STREAM:
         return STREAM_REACH_READS;
     case COMMAND_XDEL:
@@ -175,10 +177,14 @@ static void visit_ids(const struct reach *reach, uint32_t first)
     }
 }
 
-/* The IDs of XDELEX and XACKDEL follow the word IDS and their number. */
+/* The IDs of XDELEX, XACKDEL and XNACK follow the word IDS and their number. */
 static uint32_t find_ids(const struct command_context *context)
 {
-    uint32_t at = context->command->id == COMMAND_XACKDEL ? 3 : 2;
+    uint32_t at = context->command->id == COMMAND_XDELEX ? 2 : 3;
+    while (context->command->id == COMMAND_XNACK && at + 1 < context->arguments_count &&
+           !slice_is_word(context->arguments[at], "ids")) {
+        at++;
+    }
     return slice_is_word(context->arguments[at], "ids") ? at + 2 : at + 3;
 }
 
@@ -240,8 +246,12 @@ static void visit_command(struct reach *reach)
         visit_ids(reach, 2);
         break;
     case COMMAND_XDELEX:
+    case COMMAND_XNACK: /* FORCE looks for the entries, and so do the effects for a replica. */
     case COMMAND_XACKDEL:
         visit_ids(reach, find_ids(context));
+        break;
+    case COMMAND_XIDMPRECORD:
+        visit_ids(reach, 4);
         break;
     case COMMAND_XADD:
     case COMMAND_XTRIM:

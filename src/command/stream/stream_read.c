@@ -1,7 +1,9 @@
 /* stream_read.c -- see stream_read.h. */
 #include "command/stream/stream_read.h"
 
+#include "base/min_max.h"
 #include "command/command_support.h"
+#include "command/later_commands.h"
 
 static bool refuse(struct command_context *context, const char *error)
 {
@@ -51,6 +53,34 @@ static bool read_claim(struct command_context *context, uint32_t argument, struc
     return true;
 }
 
+/* Reads the value of MAXCOUNT or MAXSIZE. */
+static bool read_quota(struct command_context *context, uint32_t argument, bool is_size,
+                       struct stream_read *out)
+{
+    int64_t value = 0;
+    if (!command_read_int64(context, argument, &value)) {
+        return false;
+    }
+    out->quota.is_limited = true;
+    out->quota_arguments[is_size] = argument;
+    *(is_size ? &out->quota.bytes : &out->quota.count) = (uint64_t)value;
+    return value > 0 || refuse(context, is_size ? "ERR MAXSIZE must be a positive integer"
+                                                : "ERR MAXCOUNT must be a positive integer");
+}
+
+/* The quota also bounds what is loaded and reserved for each stream. */
+static bool apply_quota(struct command_context *context, struct stream_read *out)
+{
+    if (out->count_max > out->quota.count) {
+        return refuse(context, "ERR MAXCOUNT must be greater than or equal to COUNT");
+    }
+    if (out->quota.is_limited) {
+        out->count_max = min_u64(out->count_max == 0 ? out->quota.count : out->count_max,
+                                 out->quota.bytes / STREAM_QUOTA_ENTRY_BYTES_MIN + 1);
+    }
+    return true;
+}
+
 /* Reads the option at *at and moves behind it; STREAMS ends them. */
 static bool read_option(struct command_context *context, uint32_t *at, struct stream_read *out)
 {
@@ -71,6 +101,10 @@ static bool read_option(struct command_context *context, uint32_t *at, struct st
     if (left > 0 && slice_is_word(word, "streams")) {
         return read_streams(context, first, out);
     }
+    if (left > 0 && (slice_is_word(word, "maxcount") || slice_is_word(word, "maxsize")) &&
+        (context->keyspace == NULL || command_knows_later_streams(context))) {
+        return read_quota(context, first, slice_is_word(word, "maxsize"), out);
+    }
     if (left > 1 && slice_is_word(word, "group")) {
         out->group = first;
         *at = first + 2;
@@ -89,7 +123,8 @@ static bool read_option(struct command_context *context, uint32_t *at, struct st
 
 bool command_read_stream_options(struct command_context *context, struct stream_read *out)
 {
-    *out = (struct stream_read){.timeout_ms = -1, .claim_ms = -1};
+    *out = (struct stream_read){
+        .timeout_ms = -1, .claim_ms = -1, .quota = {false, INT64_MAX, INT64_MAX}};
     uint32_t at = 1;
     while (at < context->arguments_count && out->keys_count == 0) {
         if (!read_option(context, &at, out)) {
@@ -100,6 +135,8 @@ bool command_read_stream_options(struct command_context *context, struct stream_
         command_refuse_syntax(context);
         return false;
     }
-    return out->group != 0 || context->command->id != COMMAND_XREADGROUP ||
-           refuse(context, "ERR Missing GROUP option for XREADGROUP");
+    if (out->group == 0 && context->command->id == COMMAND_XREADGROUP) {
+        return refuse(context, "ERR Missing GROUP option for XREADGROUP");
+    }
+    return apply_quota(context, out);
 }

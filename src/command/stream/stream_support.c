@@ -249,6 +249,17 @@ void command_deliver(const struct command_context *context, const struct stream_
     stream_pending_put(stream_consumer_group(pending->consumer), pending);
 }
 
+void command_count_delivery(const struct command_context *context, struct stream_pending *pending)
+{
+    pending->deliveries +=
+        pending->deliveries != INT64_MAX || !command_knows_later_streams(context);
+}
+
+struct slice command_pending_owner(const struct stream_pending *pending)
+{
+    return pending->consumer == NULL ? SLICE_LITERAL("") : stream_consumer_name(pending->consumer);
+}
+
 /* ---- Replies ---- */
 
 void command_reply_stream_id(struct reply *reply, struct stream_id id)

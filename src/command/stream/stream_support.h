@@ -76,6 +76,18 @@ void command_note_attempt(struct command_context *context, uint32_t argument,
  */
 void command_deliver(const struct command_context *context, const struct stream_pending *pending);
 
+/* For how long a pending entry has been idle at a time. A released entry has INT64_MAX. */
+static inline int64_t command_idle_ms(const struct stream_pending *pending, int64_t now_ms)
+{
+    return pending->consumer == NULL ? INT64_MAX : now_ms - pending->delivered_ms;
+}
+
+/* Counts one more delivery. The count that XNACK FATAL sets stays. */
+void command_count_delivery(const struct command_context *context, struct stream_pending *pending);
+
+/* The name of a pending entry's consumer, which is empty for a released entry. */
+struct slice command_pending_owner(const struct stream_pending *pending);
+
 void command_reply_stream_id(struct reply *reply, struct stream_id id);
 
 /* An ID with its fields and values. */

@@ -83,6 +83,29 @@ static bool take_references(struct trim_reader *reader)
     return is_taken;
 }
 
+/* Reads what follows IDMP or IDMPAUTO. */
+static bool read_producer(struct trim_reader *reader, bool has_name)
+{
+    struct command_context *context = reader->context;
+    struct trim_options *out = reader->out;
+    if (out->producer != 0) {
+        return refuse(context, "ERR syntax error, IDMP/IDMPAUTO specified multiple times");
+    }
+    out->producer = reader->at;
+    out->has_message_name = has_name;
+    reader->at += 1 + has_name;
+    if (context->arguments[out->producer].size == 0) {
+        reply_error_format(context->reply, "ERR syntax error, %s requires a non-empty producer ID",
+                           has_name ? "IDMP" : "IDMPAUTO");
+        return false;
+    }
+    out->is_replayed = reader->at < context->arguments_count &&
+                       slice_is_word(context->arguments[reader->at], "replayed");
+    reader->at += out->is_replayed;
+    return !has_name || context->arguments[out->producer + 1].size > 0 ||
+           refuse(context, "ERR syntax error, IDMP requires a non-empty idempotent ID");
+}
+
 /* Reads the ID of XADD, which ends its options. */
 static bool read_id(struct trim_reader *reader)
 {
@@ -109,6 +132,10 @@ static bool check(const struct trim_reader *reader)
         return refuse(reader->context,
                       "ERR syntax error, LIMIT cannot be used without the special ~ option");
     }
+    if (out->producer != 0 && !out->is_any_id && (!out->is_replayed || out->is_any_seq)) {
+        return refuse(reader->context,
+                      "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+    }
     if (!reader->has_limit && out->trim.is_about) {
         out->trim.removed_max = default_removed_max(reader->context);
     }
@@ -121,6 +148,7 @@ bool command_read_trim_options(struct command_context *context, bool is_add,
     *out = (struct trim_options){.id_argument = context->arguments_count};
     out->trim.misses_rewound = keyspace_level(context->keyspace) < LEVEL_REWOUND_ACKED;
     struct trim_reader reader = {.context = context, .out = out, .at = 2};
+    const bool may_have_producer = is_add && command_knows_later_streams(context);
     bool is_good = true;
     while (is_good && reader.at < context->arguments_count &&
            !(is_add && out->id_argument == reader.at)) {
@@ -137,6 +165,11 @@ bool command_read_trim_options(struct command_context *context, bool is_add,
             is_good = read_limit(&reader);
         } else if (is_add && slice_is_word(word, "nomkstream")) {
             out->is_no_create = true;
+        } else if (has_value && may_have_producer && slice_is_word(word, "idmpauto")) {
+            is_good = read_producer(&reader, false);
+        } else if (reader.at + 1 < context->arguments_count && may_have_producer &&
+                   slice_is_word(word, "idmp")) {
+            is_good = read_producer(&reader, true);
         } else if (is_add) {
             reader.at--;
             is_good = read_id(&reader);

@@ -12,7 +12,10 @@ struct trim_options {
     bool is_any_id;    /* "*" */
     bool is_any_seq;   /* "ms-*" */
     struct stream_id id;
-    uint32_t id_argument; /* where the ID stands */
+    uint32_t id_argument;  /* where the ID stands */
+    uint32_t producer;     /* the argument after IDMP or IDMPAUTO; 0: neither was given */
+    bool has_message_name; /* IDMP */
+    bool is_replayed;      /* REPLAYED, which an import adds to the XADD of another server */
 };
 
 /* Reads the options behind the key: of XADD as far as the ID, of XTRIM all. False: has replied with

@@ -40,6 +40,14 @@ int64_t stream_wait_oldest_ms(struct keyspace *keyspace, uint32_t database, stru
     return oldest_ms;
 }
 
+bool stream_wait_has_released(struct keyspace *keyspace, uint32_t database, struct slice key,
+                              struct slice group)
+{
+    const struct stream *stream = find_stream(keyspace, database, key);
+    const struct stream_group *found = stream == NULL ? NULL : stream_group_find(stream, group);
+    return found != NULL && stream_group_released_count(found) > 0;
+}
+
 uint64_t stream_wait_count_new(struct keyspace *keyspace, uint32_t database, struct slice key,
                                struct slice group, uint64_t count_max)
 {

@@ -27,6 +27,10 @@ uint64_t stream_wait_count_new(struct keyspace *keyspace, uint32_t database, str
 int64_t stream_wait_oldest_ms(struct keyspace *keyspace, uint32_t database, struct slice key,
                               struct slice group);
 
+/* Whether a group has pending entries that XNACK has released. */
+bool stream_wait_has_released(struct keyspace *keyspace, uint32_t database, struct slice key,
+                              struct slice group);
+
 /* Whether XREAD BLOCK with these arguments has entries to reply with. The answer is the same on
  * every node. False also if the arguments are wrong. */
 bool stream_wait_has_new(struct keyspace *keyspace, uint32_t database,

@@ -5,7 +5,7 @@
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/later_commands.h"
-#include "command/stream/stream_trim.h"
+#include "command/stream/stream_idmp.h"
 #include "kv/keyspace/keyspace_limits.h"
 
 /* ---- Adding ---- */
@@ -65,6 +65,10 @@ void handle_xadd(struct command_context *context)
         reply_null(context->reply);
         return;
     }
+    struct xadd_receipt asked;
+    if (options.producer != 0 && command_answer_duplicate(context, &options, found, &asked)) {
+        return;
+    }
     if (!choose_id(context, &options, found == NULL ? STREAM_ID_MIN : stream_head(found)->last_id,
                    &id)) {
         return;
@@ -73,6 +77,8 @@ void handle_xadd(struct command_context *context)
     struct stream *stream = command_change_stream(context, 1, &change);
     stream_append(stream, id, &context->arguments[first], (context->arguments_count - first) / 2,
                   keyspace_limits(context->keyspace));
+    asked.receipt.id = id;
+    command_keep_receipt(context, stream, options.producer != 0 ? &asked.receipt : NULL);
     uint64_t removed = command_trim_stream(context, stream, &options);
     (void)keyspace_change_end(&change);
     command_reply_stream_id(context->reply, id);

@@ -1,7 +1,9 @@
 /* t_stream_info.c -- XINFO: what a stream, its groups and their consumers look like inside. */
 #include "command/command_handlers.h"
 #include "command/later_commands.h"
-#include "command/stream/stream_support.h"
+#include "command/meter.h"
+#include "command/stream/stream_idmp.h"
+#include "kv/keyspace/keyspace_limits.h"
 
 enum { FULL_COUNT_DEFAULT = 10 };
 
@@ -35,11 +37,49 @@ static void reply_text_field(struct reply *reply, const char *name, struct slice
 
 /* ---- Fields that several replies have ---- */
 
-enum { HEAD_FIELDS = 7, PROGRESS_FIELDS = 3 };
+enum { HEAD_FIELDS = 7, IDMP_FIELDS = 6, PROGRESS_FIELDS = 3 };
 
-static void reply_head(struct reply *reply, const struct stream *stream)
+/* Old clients fail on fields that they do not know, so those of Redis 8 appear only if needed. */
+static bool shows(const struct command_context *context, bool is_used)
 {
+    return is_used || keyspace_redis_compat(context->keyspace) >= REDIS_COMPAT_8;
+}
+
+struct tracked {
+    uint64_t producers;
+    uint64_t receipts;
+};
+
+static void count_tracked(void *context, struct slice name, uint64_t count)
+{
+    struct tracked *tracked = context;
+    (void)name;
+    tracked->producers++;
+    tracked->receipts += count;
+}
+
+static void reply_idmp(struct command_context *context, const struct stream *stream)
+{
+    const struct stream_idmp idmp = command_idmp_of(context, stream);
+    struct tracked tracked = {0};
+    command_charge(context, stream_receipts_count(stream) * 2);
+    stream_receipts_visit(stream, command_oldest_receipt_ms(context, stream),
+                          &(struct stream_receipts_visitor){count_tracked, NULL, &tracked});
+    reply_number_field(context->reply, "idmp-duration", idmp.duration_s);
+    reply_number_field(context->reply, "idmp-maxsize", idmp.size_max);
+    reply_number_field(context->reply, "pids-tracked", tracked.producers);
+    reply_number_field(context->reply, "iids-tracked", tracked.receipts);
+    reply_number_field(context->reply, "iids-added", idmp.added);
+    reply_number_field(context->reply, "iids-duplicates", idmp.duplicates);
+}
+
+/* Begins a map that will have this many fields more. */
+static void reply_head(struct command_context *context, const struct stream *stream, uint64_t more)
+{
+    struct reply *reply = context->reply;
     const struct stream_head *head = stream_head(stream);
+    const bool has_idmp = shows(context, stream_idmp(stream) != NULL);
+    reply_map(reply, more + (has_idmp ? HEAD_FIELDS + IDMP_FIELDS : HEAD_FIELDS));
     reply_number_field(reply, "length", head->length);
     reply_number_field(reply, "radix-tree-keys", stream_nodes_count(stream));
     reply_number_field(reply, "radix-tree-nodes", stream_tree_nodes_count(stream));
@@ -47,6 +87,9 @@ static void reply_head(struct reply *reply, const struct stream *stream)
     reply_id_field(reply, "max-deleted-entry-id", head->max_deleted_id);
     reply_number_field(reply, "entries-added", head->entries_added);
     reply_id_field(reply, "recorded-first-entry-id", stream_first_id(stream));
+    if (has_idmp) {
+        reply_idmp(context, stream);
+    }
 }
 
 /* How far a group has read. */
@@ -101,9 +144,11 @@ static void reply_pending(struct command_context *context, const struct stream_g
         reply_array(reply, consumer == NULL ? 4 : 3);
         command_reply_stream_id(reply, pending.id);
         if (consumer == NULL) {
-            reply_bulk(reply, stream_consumer_name(pending.consumer));
+            reply_bulk(reply, command_pending_owner(&pending));
         }
-        reply_integer(reply, pending.delivered_ms - keyspace_epoch(context->keyspace));
+        reply_integer(reply, pending.consumer == NULL
+                                 ? 0
+                                 : pending.delivered_ms - keyspace_epoch(context->keyspace));
         reply_integer(reply, (int64_t)pending.deliveries);
         count++;
         at = pending.id;
@@ -119,10 +164,14 @@ static void reply_full_group(struct command_context *context, const struct strea
 {
     struct reply *reply = context->reply;
     int64_t epoch_ms = keyspace_epoch(context->keyspace);
-    reply_map(reply, PROGRESS_FIELDS + 4);
+    const bool has_released = shows(context, stream_group_released_count(group) > 0);
+    reply_map(reply, PROGRESS_FIELDS + 4 + has_released);
     reply_text_field(reply, "name", stream_group_name(group));
     reply_progress(context, group);
     reply_number_field(reply, "pel-count", stream_group_pending_count(group));
+    if (has_released) {
+        reply_number_field(reply, "nacked-count", stream_group_released_count(group));
+    }
     reply_bulk_string(reply, "pending");
     reply_pending(context, group, NULL, count_max);
     reply_bulk_string(reply, "consumers");
@@ -150,8 +199,7 @@ static void reply_full(struct command_context *context, const struct stream *str
 {
     struct reply *reply = context->reply;
     struct stream_walk walk;
-    reply_map(reply, HEAD_FIELDS + 2);
-    reply_head(reply, stream);
+    reply_head(context, stream, 2);
     reply_bulk_string(reply, "entries");
     stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, false);
     command_reply_stream_walk(reply, &walk, count_max);
@@ -183,8 +231,7 @@ void handle_xinfo_stream(struct command_context *context)
         reply_full(context, stream, count < 0 ? FULL_COUNT_DEFAULT : (uint64_t)count);
         return;
     }
-    reply_map(context->reply, HEAD_FIELDS + 3);
-    reply_head(context->reply, stream);
+    reply_head(context, stream, 3);
     reply_number_field(context->reply, "groups", stream_groups_count(stream));
     reply_end_entry(context->reply, "first-entry", stream, false);
     reply_end_entry(context->reply, "last-entry", stream, true);

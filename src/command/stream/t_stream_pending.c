@@ -94,12 +94,14 @@ static void reply_pending(struct command_context *context, const struct stream_g
            (consumer == NULL ? stream_pending_from(group, at, &pending)
                              : stream_consumer_pending_from(consumer, at, &pending)) &&
            stream_id_compare(pending.id, range->last) <= 0) {
-        int64_t idle_ms = context->estimate_ms - pending.delivered_ms;
+        int64_t idle_ms = command_idle_ms(&pending, context->estimate_ms);
         if (idle_ms >= range->idle_ms_min) {
             reply_array(context->reply, 4);
             command_reply_stream_id(context->reply, pending.id);
-            reply_bulk(context->reply, stream_consumer_name(pending.consumer));
-            reply_integer(context->reply, idle_ms < 0 ? 0 : idle_ms);
+            reply_bulk(context->reply, command_pending_owner(&pending));
+            reply_integer(context->reply, pending.consumer == NULL ? -1
+                                          : idle_ms < 0            ? 0
+                                                                   : idle_ms);
             reply_integer(context->reply, (int64_t)pending.deliveries);
             count++;
         }
@@ -163,7 +165,7 @@ static void take(struct command_context *context, const struct claim *claim,
     if (claim->deliveries >= 0) {
         pending->deliveries = (uint64_t)claim->deliveries;
     } else if (!claim->is_bare) {
-        pending->deliveries++;
+        command_count_delivery(context, pending);
     }
     command_deliver(context, pending);
     if (claim->is_bare) {
@@ -249,7 +251,7 @@ static bool claim_one(struct command_context *context, const struct claim *claim
         return false;
     }
     if (is_pending && claim->idle_ms_min > 0 &&
-        context->now_ms - pending.delivered_ms < claim->idle_ms_min) {
+        command_idle_ms(&pending, context->now_ms) < claim->idle_ms_min) {
         return false;
     }
     take(context, claim, &pending, &entry);
@@ -354,7 +356,7 @@ static uint64_t claim_from(struct command_context *context, const struct claim *
             command_reply_stream_id(deleted, pending.id);
             gone++;
             left--;
-        } else if (context->now_ms - pending.delivered_ms >= claim->idle_ms_min) {
+        } else if (command_idle_ms(&pending, context->now_ms) >= claim->idle_ms_min) {
             take(context, claim, &pending, &entry);
             taken++;
             left--;

@@ -55,6 +55,13 @@ static bool has_entries_behind(const struct stream *stream, struct stream_id pla
     return stream_id_compare(stream_top_id(stream), place) > 0;
 }
 
+/* Whether a stream may return another entry after this many. */
+static bool has_room(const struct stream_read *options, uint64_t count)
+{
+    return (options->count_max == 0 || count < options->count_max) &&
+           !stream_quota_is_spent(&options->quota);
+}
+
 /* ---- XREAD ---- */
 
 /* Reads the ID behind which entries are wanted: "$" is the last one that there was, and "+" is
@@ -82,6 +89,19 @@ static bool read_place(struct command_context *context, uint32_t argument,
     return command_read_stream_id(context, argument, out);
 }
 
+static void reply_entries(struct reply *reply, struct stream_walk *walk,
+                          struct stream_read *options)
+{
+    struct stream_entry entry;
+    const size_t begin = reply_deferred_begin(reply);
+    uint64_t count = 0;
+    for (; has_room(options, count) && stream_walk_next(walk, &entry); count++) {
+        stream_quota_take(&options->quota, &entry);
+        command_reply_stream_entry(reply, &entry);
+    }
+    reply_deferred_array(reply, begin, count);
+}
+
 void handle_xread(struct command_context *context)
 {
     struct stream_read options;
@@ -101,7 +121,7 @@ void handle_xread(struct command_context *context)
         }
     }
     struct streams_reply streams = begin_streams(context);
-    for (uint32_t i = 0; i < options.keys_count; i++) {
+    for (uint32_t i = 0; i < options.keys_count && has_room(&options, 0); i++) {
         uint32_t key = options.streams + i;
         bool is_good = command_find_stream(context, key, &stream) && stream != NULL &&
                        read_place(context, key + options.keys_count, stream, &place);
@@ -110,7 +130,7 @@ void handle_xread(struct command_context *context)
             (void)stream_id_step_up(&place);
             stream_walk_begin(&walk, stream, place, STREAM_ID_MAX, false);
             begin_stream(&streams, context->arguments[key]);
-            command_reply_stream_walk(context->reply, &walk, options.count_max);
+            reply_entries(context->reply, &walk, &options);
         }
     }
     end_streams(context, &streams);
@@ -120,7 +140,7 @@ void handle_xread(struct command_context *context)
 
 /* What XREADGROUP does with one stream. */
 struct group_read {
-    const struct stream_read *options;
+    struct stream_read *options; /* whose quota falls */
     struct slice key;
     struct stream_group *group;
     struct stream_consumer *consumer;
@@ -179,22 +199,29 @@ static bool check_streams(struct command_context *context, const struct stream_r
     return true;
 }
 
-/* Gives the consumer what others, or itself, have had for too long. NOACK is not for them. */
-static void claim_idle(struct command_context *context, const struct group_read *read,
-                       const struct stream *stream)
+/* Gives the consumer what others, or itself, have had for too long. NOACK is not for them.
+ * Returns the number of entries. */
+static uint64_t claim_idle(struct command_context *context, const struct group_read *read,
+                           const struct stream *stream)
 {
-    for (uint64_t i = 0; i < read->idle_count; i++) {
+    uint64_t i = 0;
+    for (; i < read->idle_count && has_room(read->options, i); i++) {
         struct stream_pending pending = read->idle[i];
         struct stream_entry entry;
         bool is_there = stream_find(stream, pending.id, &entry);
         ASSERT(is_there);
-        command_reply_stream_delivery(context->reply, &entry,
-                                      context->now_ms - pending.delivered_ms, pending.deliveries);
+        /* As in Redis, a released entry shows the idle time of a delivery at Unix time 0. */
+        const int64_t since_ms =
+            pending.consumer == NULL ? keyspace_epoch(context->keyspace) : pending.delivered_ms;
+        stream_quota_take(&read->options->quota, &entry);
+        command_reply_stream_delivery(context->reply, &entry, context->now_ms - since_ms,
+                                      pending.deliveries);
         pending.consumer = read->consumer;
         pending.delivered_ms = context->now_ms;
-        pending.deliveries++;
+        command_count_delivery(context, &pending);
         command_deliver(context, &pending);
     }
+    return i;
 }
 
 /* Entries that no consumer of the group has seen, behind those that are claimed. */
@@ -205,12 +232,11 @@ static void read_new(struct command_context *context, const struct group_read *r
     struct stream_entry entry;
     struct stream_walk walk;
     size_t begin = reply_deferred_begin(context->reply);
-    uint64_t count_max = read->options->count_max;
-    uint64_t count = read->idle_count;
-    claim_idle(context, read, stream);
+    uint64_t count = claim_idle(context, read, stream);
     (void)stream_id_step_up(&first); /* it is below the ID of an entry */
     stream_walk_begin(&walk, stream, first, STREAM_ID_MAX, false);
-    while ((count_max == 0 || count < count_max) && stream_walk_next(&walk, &entry)) {
+    while (has_room(read->options, count) && stream_walk_next(&walk, &entry)) {
+        stream_quota_take(&read->options->quota, &entry);
         stream_group_advance(read->group, entry.id, command_has_redis_fixes(context));
         if (!read->options->is_no_ack) {
             const struct stream_pending pending = {.id = entry.id,
@@ -235,18 +261,19 @@ static void read_history(struct command_context *context, const struct group_rea
 {
     struct stream_pending pending;
     size_t begin = reply_deferred_begin(context->reply);
-    uint64_t count_max = read->options->count_max;
     uint64_t count = 0;
-    while ((count_max == 0 || count < count_max) && stream_id_step_up(&place) &&
+    while (has_room(read->options, count) && stream_id_step_up(&place) &&
            stream_consumer_pending_from(read->consumer, place, &pending)) {
         struct stream_entry entry;
         command_charge(context, STREAM_FIND_STEPS);
         if (stream_find(stream, pending.id, &entry)) {
             pending.delivered_ms = context->now_ms;
-            pending.deliveries++;
+            command_count_delivery(context, &pending);
+            stream_quota_take(&read->options->quota, &entry);
             stream_pending_put(read->group, &pending);
             command_reply_stream_entry(context->reply, &entry);
         } else {
+            stream_quota_take(&read->options->quota, &(struct stream_entry){.id = pending.id});
             reply_array(context->reply, 2);
             command_reply_stream_id(context->reply, pending.id);
             reply_null_array(context->reply);
@@ -272,7 +299,7 @@ static bool finds_new(const struct command_context *context, const struct stream
     return read->idle_count > 0 || has_entries_behind(stream, stream_group_last_id(read->group));
 }
 
-static void read_for_group(struct command_context *context, const struct stream_read *options,
+static void read_for_group(struct command_context *context, struct stream_read *options,
                            uint32_t key, struct streams_reply *streams)
 {
     const struct stream *found = NULL;
@@ -363,7 +390,7 @@ void handle_xreadgroup(struct command_context *context)
         return;
     }
     struct streams_reply streams = begin_streams(context);
-    for (uint32_t i = 0; i < options.keys_count; i++) {
+    for (uint32_t i = 0; i < options.keys_count && has_room(&options, 0); i++) {
         read_for_group(context, &options, options.streams + i, &streams);
     }
     end_streams(context, &streams);

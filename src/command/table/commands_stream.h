@@ -3,6 +3,7 @@
 /* clang-format off */
 #define TRIMMING                                                                                   \
     "(strategy=MAXLEN|MINID) [operator=equal==|approximately=~] threshold [LIMIT count:integer]"
+#define READ_LIMITS "[MAXCOUNT maxcount:integer] [MAXSIZE maxsize:integer]"
 #define REFERENCES "[condition=KEEPREF|DELREF|ACKED]"
 COMMAND(XACK, "xack", WRITE, handle_xack, -4, 1, 1, 1, WR | FAST,
         .traits = TRAIT_CHANGES_GROUPS,
@@ -23,7 +24,8 @@ COMMAND(XADD, "xadd", WRITE, handle_xadd, -5, 1, 1, 1, WR | OOM | FAST,
         .complexity = "O(1), and O(N) for trimming, N being the entries removed.",
         .categories = "stream", .tips = "nondeterministic_output", .key_specs = "RW/update@1",
         .key_notes = "UPDATE instead of INSERT because of the optional trimming feature",
-        .syntax = "key@0 [NOMKSTREAM] " REFERENCES " [trim=" TRIMMING "] id_or_auto=auto_id=*|id "
+        .syntax = "key@0 [NOMKSTREAM] " REFERENCES " [auto=IDMPAUTO pid] [idmp=IDMP pid iid]"
+                  " [trim=" TRIMMING "] id_or_auto=auto_id=*|id "
                   "(field_value=field value)...",
         .summary = "Appends an entry to a stream, creating the stream if needed.")
 COMMAND(XAUTOCLAIM, "xautoclaim", WRITE, handle_xautoclaim, -6, 1, 1, 1, WR | FAST,
@@ -33,6 +35,13 @@ COMMAND(XAUTOCLAIM, "xautoclaim", WRITE, handle_xautoclaim, -6, 1, 1, 1, WR | FA
         .syntax = "key@0 group consumer min-idle-time start [COUNT count:integer] [JUSTID]",
         .summary = "Transfers entries that have been pending for a minimum time to another "
                    "consumer.")
+COMMAND(XCFGSET, "xcfgset", WRITE, handle_xcfgset, -2, 1, 1, 1, WR | FAST,
+        .traits = TRAIT_CHANGES_GROUPS,
+        .level = LEVEL_LATER_STREAMS, .since = "8.6.0", .group = "stream",
+        .complexity = "O(N), N being the idempotent IDs that a change of the settings removes.",
+        .categories = "stream", .key_specs = "RW/update@1",
+        .syntax = "key@0 [IDMP-DURATION duration:integer] [IDMP-MAXSIZE maxsize:integer]",
+        .summary = "Sets for how long a stream remembers idempotent IDs, and how many.")
 COMMAND(XCLAIM, "xclaim", WRITE, handle_xclaim, -6, 1, 1, 1, WR | FAST,
         .traits = TRAIT_CHANGES_GROUPS | TRAIT_CLAIMS,
         .argument_steps = 150,
@@ -100,6 +109,12 @@ SUBCOMMAND(XGROUP_SETID, "xgroup", "setid", WRITE, handle_xgroup_setid, -5, 2, 2
         .categories = "stream", .key_specs = "RW/update@2",
         .syntax = "key@0 groupname id=id|new_id=$ [entries_read=ENTRIESREAD entries_read:integer]",
         .summary = "Sets the ID after which a consumer group continues to read.")
+COMMAND(XIDMPRECORD, "xidmprecord", WRITE, handle_xidmprecord, 5, 1, 1, 1, WR | OOM | FAST,
+        .steps = 150,
+        .level = LEVEL_LATER_STREAMS, .since = "8.6.2", .group = "stream", .complexity = "O(1)",
+        .categories = "stream", .key_specs = "RW/update@1",
+        .syntax = "key@0 pid iid stream-id",
+        .summary = "Records a producer's idempotent ID for an existing stream entry.")
 COMMAND(XINFO, "xinfo", READ, NO_HANDLER, -2, 0, 0, 0, 0,
         .since = "5.0.0", .group = "stream", .complexity = "Depends on the subcommand.",
         .summary = "Groups the commands that inspect streams and consumer groups.")
@@ -131,6 +146,15 @@ COMMAND(XLEN, "xlen", READ, handle_xlen, 2, 1, 1, 1, RD | FAST,
         .categories = "stream", .key_specs = "RO@1",
         .syntax = "key@0",
         .summary = "Counts the entries of a stream.")
+COMMAND(XNACK, "xnack", WRITE, handle_xnack, -7, 1, 1, 1, WR | FAST,
+        .traits = TRAIT_CHANGES_GROUPS,
+        .argument_steps = 150,
+        .level = LEVEL_LATER_STREAMS, .since = "8.8.0", .group = "stream",
+        .complexity = "O(N*log(M)), N being the IDs, M the pending entries.",
+        .categories = "stream", .key_specs = "RW/update@1",
+        .syntax = "key@0 group (mode=SILENT|FAIL|FATAL) (ids=IDS numids:integer id...) "
+                  "[RETRYCOUNT count:integer] [FORCE]",
+        .summary = "Releases pending entries, so that any consumer can claim them at once.")
 COMMAND(XPENDING, "xpending", READ, handle_xpending, -3, 1, 1, 1, RD,
         .may_take_long = true,
         .since = "5.0.0", .group = "stream",
@@ -150,7 +174,7 @@ COMMAND(XREAD, "xread", READ, handle_xread, -4, 0, 0, 0, RD | BLOCKING | MOVABLE
         .extent = EXTENT_ENTRIES,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the entries read.",
         .categories = "stream", .key_specs = "RO/access@STREAMS+1:-1:1:2",
-        .syntax = "[COUNT count:integer] [BLOCK milliseconds:integer] "
+        .syntax = "[COUNT count:integer] " READ_LIMITS " [BLOCK milliseconds:integer] "
                   "(streams=STREAMS key@0... id...)",
         .summary = "Reads the entries after an ID from one or more streams, and can block for "
                    "them.")
@@ -160,8 +184,8 @@ COMMAND(XREADGROUP, "xreadgroup", WRITE, handle_xreadgroup, -7, 0, 0, 0, WR | BL
         .may_amplify = true,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the entries read.",
         .categories = "stream", .key_specs = "RO/access@STREAMS+4:-1:1:2",
-        .syntax = "(group_consumer=GROUP group consumer) [COUNT count:integer] "
-                  "[BLOCK milliseconds:integer] [CLAIM min-idle-time:integer] [NOACK] "
+        .syntax = "(group_consumer=GROUP group consumer) [COUNT count:integer] " READ_LIMITS
+                  " [BLOCK milliseconds:integer] [CLAIM min-idle-time:integer] [NOACK] "
                   "(streams=STREAMS key@0... id...)",
         .summary = "Delivers each stream entry to one consumer of a group, and can block for "
                    "entries.")

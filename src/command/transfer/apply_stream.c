@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "kv/stream/stream_group.h"
+#include "kv/stream/stream_receipts.h"
 
 /* The records say where a node ends. */
 static const struct container_limits no_limits;
@@ -32,8 +33,10 @@ void apply_stream_shift(struct container *container, int64_t shift_ms)
         }
         struct stream_pending pending = {.id = STREAM_ID_MIN};
         while (stream_pending_from(group, pending.id, &pending)) {
-            pending.delivered_ms = shifted(pending.delivered_ms, shift_ms);
-            stream_pending_put(group, &pending);
+            if (pending.consumer != NULL) {
+                pending.delivered_ms = shifted(pending.delivered_ms, shift_ms);
+                stream_pending_put(group, &pending);
+            }
             if (!stream_id_step_up(&pending.id)) {
                 break;
             }
@@ -152,6 +155,17 @@ static void put_pending(struct stream_group *group, struct bytes_reader *reader,
     }
 }
 
+static void put_released(struct stream_group *group, struct bytes_reader *reader)
+{
+    struct stream_pending pending = {.id = record_get_id(reader)};
+    pending.delivered_ms = (int64_t)bytes_get_u64(reader);
+    pending.deliveries = bytes_get_varint(reader);
+    reader->bad |= stream_id_is_min(pending.id) || !stream_is_release_rank(pending.delivered_ms);
+    if (!reader->bad && group != NULL) {
+        stream_pending_put(group, &pending);
+    }
+}
+
 static void remove_consumer(const struct stream_group *group, struct bytes_reader *reader)
 {
     struct slice name = bytes_get_slice(reader);
@@ -182,6 +196,9 @@ static bool apply_in_group(const struct stream *stream, uint8_t operation,
     case OPERATION_PENDING:
         put_pending(group, reader, shift_ms);
         break;
+    case OPERATION_RELEASED:
+        put_released(group, reader);
+        break;
     case OPERATION_REMOVE_CONSUMER:
         remove_consumer(group, reader);
         break;
@@ -199,6 +216,39 @@ static bool apply_in_group(const struct stream *stream, uint8_t operation,
     return !reader->bad;
 }
 
+/* ---- Receipts ---- */
+
+static bool set_idmp(struct stream *stream, struct bytes_reader *reader)
+{
+    const struct stream_idmp idmp = stream_idmp_decode(reader);
+    if (!reader->bad) {
+        stream_set_idmp(stream, &idmp);
+    }
+    return !reader->bad;
+}
+
+static bool put_receipt(struct stream *stream, struct bytes_reader *reader)
+{
+    const struct stream_receipt receipt = stream_receipt_decode(reader);
+    if (reader->bad || stream_idmp(stream) == NULL) {
+        return false;
+    }
+    stream_receipt_put(stream, &receipt);
+    return true;
+}
+
+static bool remove_receipt(struct stream *stream, struct bytes_reader *reader)
+{
+    struct stream_receipt receipt = {.producer = bytes_get_slice(reader)};
+    receipt.name = bytes_get_slice(reader);
+    if (!reader->bad) {
+        stream_receipt_remove(stream, &receipt);
+    }
+    return !reader->bad;
+}
+
+/* ---- All operations ---- */
+
 bool apply_stream_operation(struct container *container, uint8_t operation,
                             struct bytes_reader *reader, int64_t shift_ms)
 {
@@ -214,6 +264,12 @@ bool apply_stream_operation(struct container *container, uint8_t operation,
         return set_head(stream, reader);
     case OPERATION_GROUP:
         return put_group(stream, reader);
+    case OPERATION_IDMP:
+        return set_idmp(stream, reader);
+    case OPERATION_RECEIPT:
+        return put_receipt(stream, reader);
+    case OPERATION_REMOVE_RECEIPT:
+        return remove_receipt(stream, reader);
     default:
         return apply_in_group(stream, operation, reader, shift_ms);
     }

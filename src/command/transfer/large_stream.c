@@ -1,6 +1,7 @@
 /* large_stream.c -- the pieces and changes of a large stream: see large_value.h.
  *
- * New entries and the head are not followed: after every change, the next piece sends them.
+ * New entries, new receipts, their settings and the head are not followed: after every change, the
+ * next piece sends them.
  */
 #include "command/transfer/large_value.h"
 #include "kv/stream/stream_group.h"
@@ -53,14 +54,15 @@ static void put_consumer(struct large_value *large, const struct stream_consumer
     bytes_put_u64(out, (uint64_t)stream_consumer_active_ms(consumer));
 }
 
-static void put_pending(struct large_value *large, struct stream_id id,
-                        const struct stream_consumer *consumer, uint64_t delivered_ms,
-                        uint64_t deliveries)
+static void put_pending(struct large_value *large, const struct stream_group *group,
+                        const struct stream_pending *pending)
 {
-    struct buf *out = consumer_operation(large, OPERATION_PENDING, consumer);
-    record_put_id(out, id);
-    bytes_put_u64(out, delivered_ms);
-    bytes_put_varint(out, deliveries);
+    struct buf *out = pending->consumer == NULL
+                          ? group_operation(large, OPERATION_RELEASED, stream_group_name(group))
+                          : consumer_operation(large, OPERATION_PENDING, pending->consumer);
+    record_put_id(out, pending->id);
+    bytes_put_u64(out, (uint64_t)pending->delivered_ms);
+    bytes_put_varint(out, pending->deliveries);
 }
 
 /* ---- Pieces ---- */
@@ -149,10 +151,26 @@ static bool send_next_pending(struct large_value *large, const struct stream_gro
     if (!stream_pending_from(group, large->stream.pending_id, &pending)) {
         return false;
     }
-    put_pending(large, pending.id, pending.consumer, (uint64_t)pending.delivered_ms,
-                pending.deliveries);
+    put_pending(large, group, &pending);
     large->stream.pending_id = pending.id;
     return stream_id_step_up(&large->stream.pending_id);
+}
+
+/* False: the queue is full, and there may be more. */
+static bool send_receipts(struct large_value *large, const struct stream *stream)
+{
+    struct stream_receipt receipt;
+    if (stream_idmp(stream) == NULL) {
+        return true;
+    }
+    stream_idmp_encode(stream_idmp(stream), large_value_operation(large, OPERATION_IDMP));
+    while (stream_receipt_next(stream, &large->stream.receipt, &receipt)) {
+        stream_receipt_encode(&receipt, large_value_operation(large, OPERATION_RECEIPT));
+        if (record_queue_is_full(large->queue)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool send_stream(struct large_value *large, const struct value *value)
@@ -176,7 +194,7 @@ static bool send_stream(struct large_value *large, const struct value *value)
             cursor->stage = STREAM_STAGE_NEXT_GROUP;
         }
     }
-    if (record_queue_is_full(large->queue)) {
+    if (record_queue_is_full(large->queue) || !send_receipts(large, stream)) {
         return false;
     }
     const struct stream_head *head = stream_head(stream);
@@ -226,6 +244,13 @@ static bool follow_trim(struct large_value *large, const struct element_change *
     return true;
 }
 
+static void follow_pending(struct large_value *large, const struct element_change *change)
+{
+    const struct stream_pending pending = stream_noted_pending(change);
+    put_pending(large, stream_noted_group(stream_of_const(change->container), change->index),
+                &pending);
+}
+
 static bool follow_stream(struct large_value *large, const struct element_change *change)
 {
     const struct stream *stream = stream_of_const(change->container);
@@ -253,10 +278,12 @@ static bool follow_stream(struct large_value *large, const struct element_change
     case CONTAINER_REMOVE_CONSUMER:
         bytes_put_slice(group_operation(large, OPERATION_REMOVE_CONSUMER, element), change->value);
         break;
-    case CONTAINER_ADD_PENDING: /* the ID is followed by two numbers */
-        put_pending(large, noted_id(element), stream_noted_consumer(stream, change->index),
-                    bytes_read_u64(element.bytes + 2 * sizeof(uint64_t)),
-                    bytes_read_u64(element.bytes + 3 * sizeof(uint64_t)));
+    case CONTAINER_ADD_PENDING:
+        follow_pending(large, change);
+        break;
+    case CONTAINER_REMOVE_RECEIPT:
+        bytes_put_slices(large_value_operation(large, OPERATION_REMOVE_RECEIPT),
+                         (const struct slice[]){element, change->value}, 2);
         break;
     case CONTAINER_REMOVE_PENDING:
         record_put_id(group_operation(large, OPERATION_REMOVE_PENDING,
@@ -265,6 +292,8 @@ static bool follow_stream(struct large_value *large, const struct element_change
         break;
     case CONTAINER_ADD:
     case CONTAINER_END_NODE:
+    case CONTAINER_SET_IDMP:
+    case CONTAINER_ADD_RECEIPT:
     case CONTAINER_PUSH_HEAD:
     case CONTAINER_INSERT:
     case CONTAINER_SET_TIME:

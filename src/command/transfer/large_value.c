@@ -221,6 +221,7 @@ void large_value_deinit(struct large_value *large)
     buf_deinit(&large->touched);
     buf_deinit(&large->stream.group);
     buf_deinit(&large->stream.consumer);
+    buf_deinit(&large->stream.receipt.key);
 }
 
 bool large_value_send(struct large_value *large, const struct value *value)

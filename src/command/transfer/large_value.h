@@ -5,7 +5,7 @@
  *   - of a string or a list, a prefix, to which changes are clipped;
  *   - of a hash, a set or a sorted set, a prefix of the dense order (kv/types/dense_table.h);
  *   - of a stream, the entries up to an ID, and the groups, consumers and pending entries that were
- *     walked or changed;
+ *     walked or changed, and the receipts up to a cursor;
  *   - of a value in blocks, the blocks below a number.
  */
 #ifndef QUORUM_COMMAND_TRANSFER_LARGE_VALUE_H
@@ -15,6 +15,7 @@
 #include "kv/container.h"
 #include "kv/loader.h"
 #include "kv/state_hash.h"
+#include "kv/stream/stream_receipts.h"
 
 enum stream_stage {
     STREAM_STAGE_NEXT_GROUP,
@@ -30,7 +31,8 @@ struct stream_cursor {
     bool has_consumer;
     struct buf group; /* the names that were sent last */
     struct buf consumer;
-    struct stream_id pending_id; /* the next one to send */
+    struct stream_id pending_id;          /* the next one to send */
+    struct stream_receipt_cursor receipt; /* the last one that was sent */
 };
 
 struct large_value {

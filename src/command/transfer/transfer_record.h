@@ -40,6 +40,10 @@
  *             REMOVE_GROUP     slice group
  *             REMOVE_CONSUMER  slice group, slice consumer
  *             REMOVE_PENDING   slice group, ID
+ *             RELEASED         slice group, ID, u64 rank, deliveries; from LEVEL_LATER_STREAMS on,
+ *                              as are the next three
+ *             IDMP, RECEIPT    the bytes of those parts in kv/stream/stream_parts.h
+ *             REMOVE_RECEIPT   slice producer, slice name; the receipt need not exist
  *     blocks  PUT              number, slice bytes; from LEVEL_MODULE_TYPES on, as are these types
  *             SPLICE           number, offset, size of the range, slice bytes that replace it
  *
@@ -80,6 +84,10 @@ enum record_operation {
     OPERATION_REMOVE_CONSUMER = 12,
     OPERATION_REMOVE_PENDING = 13,
     OPERATION_SPLICE = 14,
+    OPERATION_RELEASED = 15,
+    OPERATION_IDMP = 16,
+    OPERATION_RECEIPT = 17,
+    OPERATION_REMOVE_RECEIPT = 18,
 };
 
 struct transfer_record {

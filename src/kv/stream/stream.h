@@ -3,7 +3,7 @@
  *
  * A stream may be without entries: it is there from its first change on, until its key is deleted.
  * So container.count is not its length (stream_head): it counts the stream itself, nodes, entries,
- * groups, consumers and pending entries.
+ * groups, consumers, pending entries, and the receipts of stream_receipts.h with their settings.
  *
  * Entries lie packed in nodes. Which node an entry is in is replicated, for trimming about removes
  * whole nodes.

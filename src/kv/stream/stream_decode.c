@@ -124,8 +124,9 @@ static bool get_pending(const struct stream_group *group, struct stream_id last,
         stream_part_kind(consumer) == STREAM_PART_CONSUMER
             ? (struct stream_consumer *)(void *)stream_find_named(group->stream, consumer)
             : NULL;
+    const bool is_released = consumer == 0 && stream_is_release_rank(out->delivered_ms);
     return !reader->bad && ms <= UINT64_MAX - last.ms && stream_id_compare(out->id, last) > 0 &&
-           out->consumer != NULL && out->consumer->pending.group == group;
+           (is_released || (out->consumer != NULL && out->consumer->pending.group == group));
 }
 
 static bool get_chunk(struct stream *stream, uint64_t number, struct bytes_reader *reader)
@@ -147,9 +148,30 @@ static bool get_chunk(struct stream *stream, uint64_t number, struct bytes_reade
         return false;
     }
     for (uint32_t i = 0; i < count; i++) {
-        id_table_add(&records[i].consumer->pending, &records[i].id);
+        stream_pending_attach(group, &records[i]);
     }
     stream->container.count += count;
+    return true;
+}
+
+static bool get_idmp(struct stream *stream, uint64_t number, struct bytes_reader *reader)
+{
+    const struct stream_idmp idmp = stream_idmp_decode(reader);
+    if (reader->bad || number % STREAM_PART_NUMBERS_MAX != 0) {
+        return false;
+    }
+    stream_add_idmp(stream);
+    stream->receipts->idmp = idmp;
+    return true;
+}
+
+static bool get_receipt(struct stream *stream, uint64_t number, struct bytes_reader *reader)
+{
+    const struct stream_receipt receipt = stream_receipt_decode(reader);
+    if (reader->bad || stream->receipts == NULL || stream_find_kept(stream, &receipt) != NULL) {
+        return false;
+    }
+    (void)stream_add_kept(stream, &receipt, number, stream->receipts->last);
     return true;
 }
 
@@ -163,10 +185,9 @@ enum result stream_part_decode(struct stream *stream, uint64_t number, struct by
                number % STREAM_PART_NUMBERS_MAX < stream->next_number &&
                stream_part_can_be_last(stream, number)) {
         static bool (*const get[])(struct stream *, uint64_t, struct bytes_reader *) = {
-            [STREAM_PART_GROUP] = get_group,
-            [STREAM_PART_CONSUMER] = get_consumer,
-            [STREAM_PART_NODE] = get_node,
-            [STREAM_PART_PENDING] = get_chunk,
+            [STREAM_PART_GROUP] = get_group, [STREAM_PART_CONSUMER] = get_consumer,
+            [STREAM_PART_NODE] = get_node,   [STREAM_PART_PENDING] = get_chunk,
+            [STREAM_PART_IDMP] = get_idmp,   [STREAM_PART_RECEIPT] = get_receipt,
         };
         is_good = get[kind](stream, number, reader);
     }
@@ -255,6 +276,15 @@ static bool free_some(struct container *container, uint32_t elements_max)
             return false;
         }
         freed += stream_drop_node(stream, 0);
+    }
+    for (; stream_receipts_count(stream) > 0; freed++) {
+        if (freed >= elements_max) {
+            return false;
+        }
+        stream_drop_kept(stream, stream->receipts->first);
+    }
+    if (stream->receipts != NULL) {
+        stream_drop_idmp(stream);
     }
     if (!stream_free_some_groups(stream, elements_max)) {
         return false;

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "kv/container_type.h"
 #include "kv/stream/stream_group.h"
+#include "kv/stream/stream_receipts.h"
 
 static uint64_t mix_text(uint64_t digest, struct slice text)
 {
@@ -51,14 +52,30 @@ static uint64_t digest_group(uint64_t digest, const struct stream_group *group)
     struct stream_pending pending = {.id = STREAM_ID_MIN};
     while (stream_pending_from(group, pending.id, &pending)) {
         digest = mix_id(digest, pending.id);
-        digest = hash_mix(digest, (uint64_t)pending.delivered_ms);
-        digest = hash_mix(digest, pending.deliveries);
-        digest = mix_text(digest, stream_consumer_name(pending.consumer));
+        if (pending.consumer == NULL) { /* RESTORE gives a released entry another rank. */
+            digest = hash_mix(digest, pending.deliveries);
+        } else {
+            digest = hash_mix(digest, (uint64_t)pending.delivered_ms);
+            digest = hash_mix(digest, pending.deliveries);
+            digest = mix_text(digest, stream_consumer_name(pending.consumer));
+        }
         if (!stream_id_step_up(&pending.id)) {
             break;
         }
     }
     return digest;
+}
+
+static void mix_producer(void *context, struct slice name, uint64_t count)
+{
+    uint64_t *digest = context;
+    *digest = hash_mix(mix_text(*digest, name), count);
+}
+
+static void mix_receipt(void *context, const struct stream_receipt *receipt)
+{
+    uint64_t *digest = context;
+    *digest = mix_id(mix_text(*digest, receipt->name), receipt->id);
 }
 
 uint64_t stream_digest(const struct container *container)
@@ -67,6 +84,13 @@ uint64_t stream_digest(const struct container *container)
     uint64_t digest = digest_entries(stream);
     for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
         digest = digest_group(digest, stream_group_at(stream, i));
+    }
+    const struct stream_idmp *idmp = stream_idmp(stream);
+    if (idmp != NULL) {
+        digest = hash_mix(hash_mix(digest, idmp->duration_s), idmp->size_max);
+        digest = hash_mix(hash_mix(digest, idmp->added), idmp->duplicates);
+        stream_receipts_visit(
+            stream, 0, &(struct stream_receipts_visitor){mix_producer, mix_receipt, &digest});
     }
     return digest;
 }

@@ -51,7 +51,7 @@ static void put_pending(const struct id_chunk *chunk, struct buf *out)
         const struct stream_pending *pending = id_chunk_at(&chunk->group->pending, chunk, i);
         bytes_put_varint(out, pending->id.ms - ms);
         bytes_put_varint(out, pending->id.seq);
-        bytes_put_varint(out, pending->consumer->part.number);
+        bytes_put_varint(out, stream_pending_owner(pending));
         bytes_put_u64(out, (uint64_t)pending->delivered_ms);
         bytes_put_varint(out, pending->deliveries);
         ms = pending->id.ms;
@@ -64,6 +64,12 @@ static void put_node(const struct stream *stream, const struct stream_node *node
         node = stream_read_cold(stream, stream_part_place(&stream->nodes, node->part.number), NULL);
     }
     stream_node_encode(node, out);
+}
+
+static void put_receipt(const struct kept_receipt *kept, struct buf *out)
+{
+    const struct stream_receipt receipt = stream_receipt_of(kept);
+    stream_receipt_encode(&receipt, out);
 }
 
 void stream_part_encode(const struct stream *stream, const struct stream_part *part,
@@ -84,6 +90,12 @@ void stream_part_encode(const struct stream *stream, const struct stream_part *p
         break;
     case STREAM_PART_PENDING:
         put_pending(whole_of(part), out);
+        break;
+    case STREAM_PART_IDMP:
+        stream_idmp_encode(stream_idmp(stream), out);
+        break;
+    case STREAM_PART_RECEIPT:
+        put_receipt(whole_of(part), out);
         break;
     case STREAM_PART_KINDS:
         break;

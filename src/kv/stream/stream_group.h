@@ -83,14 +83,25 @@ void stream_consumer_set_times(struct stream_consumer *consumer, int64_t seen_ms
 
 /* ---- Pending entries: those delivered to a consumer and not acknowledged ---- */
 
+/* XNACK releases a pending entry, which then has no consumer. Its delivered_ms is no time, but a
+ * rank in this range. Released entries are therefore the idlest ones, in the order of release. */
+#define STREAM_RELEASED_FIRST (-(INT64_C(1) << 62))
+#define STREAM_RELEASED_END (STREAM_RELEASED_FIRST + (INT64_C(1) << 59))
+
+static inline bool stream_is_release_rank(int64_t delivered_ms)
+{
+    return delivered_ms >= STREAM_RELEASED_FIRST && delivered_ms < STREAM_RELEASED_END;
+}
+
 struct stream_pending {
-    struct stream_id id; /* the entry itself may be deleted */
-    struct stream_consumer *consumer;
-    int64_t delivered_ms; /* the last time, by the log's clock */
+    struct stream_id id;              /* the entry itself may be deleted */
+    struct stream_consumer *consumer; /* NULL: it is released */
+    int64_t delivered_ms;             /* the last time, by the log's clock */
     uint64_t deliveries;
 };
 
 uint64_t stream_group_pending_count(const struct stream_group *group);
+uint64_t stream_group_released_count(const struct stream_group *group);
 uint64_t stream_consumer_pending_count(const struct stream_consumer *consumer);
 
 /* The pending entry with an ID, whosever it is; false when it is not pending. out may be NULL. */
@@ -104,9 +115,9 @@ bool stream_pending_from(const struct stream_group *group, struct stream_id from
 bool stream_consumer_pending_from(const struct stream_consumer *consumer, struct stream_id from,
                                   struct stream_pending *out);
 
-/* Whom a note about a pending entry (container.h) is of: the consumer that has it, and the group
- * that has it no more. */
-const struct stream_consumer *stream_noted_consumer(const struct stream *stream, uint64_t number);
+/* The entry in a note of CONTAINER_ADD_PENDING (container.h), and the group that the index of a
+ * note about a pending entry stands for. */
+struct stream_pending stream_noted_pending(const struct element_change *change);
 const struct stream_group *stream_noted_group(const struct stream *stream, uint64_t number);
 
 /* Whether a group has still to read an entry or to acknowledge it. */
@@ -127,6 +138,10 @@ uint64_t stream_pending_guess_idle(const struct stream_group *group, int64_t end
 /* Makes an entry pending as told: a new one, or one that is pending already, which changes hands if
  * it was another consumer's (delivery, XCLAIM, XAUTOCLAIM). */
 void stream_pending_put(struct stream_group *group, const struct stream_pending *pending);
+
+/* Makes an entry pending without a consumer, as the last released one. From LEVEL_LATER_STREAMS on,
+ * because earlier versions cannot decode it. */
+void stream_pending_release(struct stream_group *group, struct stream_id id, uint64_t deliveries);
 
 /* Ends that an entry is pending (XACK); returns whether it was. */
 bool stream_pending_remove(struct stream_group *group, struct stream_id id);

@@ -76,6 +76,9 @@ static uint64_t list_idle(const struct stream_group *group, struct idle_list lis
                           struct stream_pending **out)
 {
     const struct id_table *pending = &group->pending;
+    if (group->released_count > 0 && list.end_ms < STREAM_RELEASED_END) {
+        list.end_ms = STREAM_RELEASED_END; /* No idle time is too long for a released entry. */
+    }
     /* What was trimmed may be pending still. */
     uint32_t first = id_table_chunk_of(pending, stream_first_id(group->stream));
     for (uint32_t i = first; i < id_table_chunks_count(pending) && group->stream->head.length > 0;

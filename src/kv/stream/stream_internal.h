@@ -8,6 +8,8 @@
  *     consumer  stream_consumer  name, time
  *     node      stream_node      entries, as many as the limits allow
  *     pending   id_chunk         some pending entries of a group, in the order of their IDs
+ *     idmp      stream_receipts  the settings and counters of receipts
+ *     receipt   kept_receipt     producer, name, ID
  *
  * Which entries are pending for a consumer is kept besides, as IDs alone: that follows from the
  * group's. The parts of a kind are kept in the order of their numbers, which are never used twice;
@@ -15,7 +17,7 @@
  *
  * Many streams are tiny, so the structs are small. What only groups need is allocated with the
  * first group, and the struct stream_part of the head lies in the struct container_parts of a large
- * stream. Everything is a cell (base/cell.h) that stream_compact.c can move.
+ * stream. Everything except receipts is a cell (base/cell.h) that stream_compact.c can move.
  */
 #ifndef QUORUM_KV_STREAM_STREAM_INTERNAL_H
 #define QUORUM_KV_STREAM_STREAM_INTERNAL_H
@@ -24,10 +26,12 @@
 
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/name_table.h"
 #include "kv/container_parts.h"
 #include "kv/pointer_list.h"
 #include "kv/stream/stream.h"
 #include "kv/stream/stream_group.h"
+#include "kv/stream/stream_receipts.h"
 
 /* In the order in which parts are restored: later ones refer to earlier ones. Part of the numbers
  * in stored rows. */
@@ -37,6 +41,8 @@ enum stream_part_kind {
     STREAM_PART_CONSUMER,
     STREAM_PART_NODE,
     STREAM_PART_PENDING,
+    STREAM_PART_IDMP,
+    STREAM_PART_RECEIPT,
     STREAM_PART_KINDS,
 };
 
@@ -82,6 +88,7 @@ struct stream_group {
     int64_t entries_read;
     struct pointer_list consumers; /* by name */
     struct id_table pending;       /* struct stream_pending */
+    uint64_t released_count;       /* of those, the ones without a consumer */
     uint32_t name_size;
     uint8_t name[];
 };
@@ -104,13 +111,33 @@ struct stream_groups {
     struct stream_id kept_until; /* no node behind it is_kept */
 };
 
+struct kept_receipt {
+    struct stream_part part;
+    struct kept_receipt *next; /* by number, among those of all producers */
+    struct kept_receipt *previous;
+    struct stream_producer *producer;
+    struct stream_id id;
+    struct name_entry entry; /* in the producer's table */
+};
+
+/* What a stream has from its first use of receipts on. */
+struct stream_receipts {
+    struct stream_part part;
+    struct stream_idmp idmp;
+    struct name_table producers;
+    struct kept_receipt *first;
+    struct kept_receipt *last;
+    uint64_t count;
+};
+
 struct stream {
     struct full_container container;
     struct stream_head head;
     uint64_t unwatched_index;
     uint64_t next_number;
-    struct pointer_list nodes;    /* by ID */
-    struct stream_groups *groups; /* or NULL */
+    struct pointer_list nodes;        /* by ID */
+    struct stream_groups *groups;     /* or NULL */
+    struct stream_receipts *receipts; /* or NULL */
 };
 
 /* The sizes of their cells. */
@@ -197,11 +224,37 @@ void stream_forget_deleted(struct stream *stream);
 void stream_forget_deleted_between(struct stream *stream, struct stream_id first,
                                    struct stream_id last);
 
+/* Adds a record of a group's table to the table of its consumer, or counts it as released; and the
+ * reverse (stream_pending.c). */
+void stream_pending_attach(struct stream_group *group, const struct stream_pending *pending);
+void stream_pending_detach(struct stream_group *group, const struct stream_pending *pending);
+
+/* The part number of the consumer; 0 for a released entry. */
+static inline uint64_t stream_pending_owner(const struct stream_pending *pending)
+{
+    return pending->consumer == NULL ? 0 : pending->consumer->part.number;
+}
+
 /* Ends all that is pending for a consumer, without a note (stream_pending.c). */
 void stream_pending_remove_all(struct stream_consumer *consumer);
 
 /* Frees some of what groups hold, and then the groups; true when none is left. */
 bool stream_free_some_groups(struct stream *stream, uint32_t elements_max);
+
+/* ---- stream_receipts.c: these make no notes ---- */
+
+/* Adds zeroed settings, and drops the settings of a stream without receipts. */
+void stream_add_idmp(struct stream *stream);
+void stream_drop_idmp(struct stream *stream);
+
+struct stream_receipt stream_receipt_of(const struct kept_receipt *kept);
+struct kept_receipt *stream_find_kept(const struct stream *stream,
+                                      const struct stream_receipt *receipt);
+
+/* Adds a receipt that the stream lacks after another one, or first. number 0: a new one. */
+struct kept_receipt *stream_add_kept(struct stream *stream, const struct stream_receipt *receipt,
+                                     uint64_t number, struct kept_receipt *previous);
+void stream_drop_kept(struct stream *stream, struct kept_receipt *kept);
 
 /* ---- stream_compact.c: the operations relocate and compact of container.h ---- */
 

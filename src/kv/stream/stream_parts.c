@@ -67,7 +67,9 @@ static struct stream_part *part_of(struct id_chunk *chunk)
     return (struct stream_part *)(void *)chunk;
 }
 
-struct stream_part *stream_part_next(const struct stream *stream, const struct stream_part *part)
+/* The next part of the kinds before STREAM_PART_IDMP. */
+static struct stream_part *next_before_idmp(const struct stream *stream,
+                                            const struct stream_part *part)
 {
     const struct stream_groups *groups = stream->groups;
     enum stream_part_kind kind = stream_part_kind(part->number);
@@ -84,6 +86,19 @@ struct stream_part *stream_part_next(const struct stream *stream, const struct s
     return next == NULL && groups != NULL ? part_of(groups->first_chunk) : next;
 }
 
+struct stream_part *stream_part_next(const struct stream *stream, const struct stream_part *part)
+{
+    const enum stream_part_kind kind = stream_part_kind(part->number);
+    if (kind == STREAM_PART_RECEIPT) {
+        return (void *)((const struct kept_receipt *)(const void *)part)->next;
+    }
+    if (kind == STREAM_PART_IDMP) {
+        return (void *)stream->receipts->first;
+    }
+    struct stream_part *next = next_before_idmp(stream, part);
+    return next != NULL ? next : (void *)stream->receipts;
+}
+
 struct stream_part *stream_part_last(const struct stream *stream, enum stream_part_kind kind)
 {
     if (kind == STREAM_PART_HEAD) {
@@ -92,6 +107,12 @@ struct stream_part *stream_part_last(const struct stream *stream, enum stream_pa
     if (kind == STREAM_PART_NODE) {
         uint32_t count = stream_nodes_count(stream);
         return count == 0 ? NULL : &stream_node_at(stream, count - 1)->part;
+    }
+    if (kind == STREAM_PART_IDMP) {
+        return (void *)stream->receipts;
+    }
+    if (kind == STREAM_PART_RECEIPT) {
+        return stream->receipts == NULL ? NULL : (void *)stream->receipts->last;
     }
     if (stream->groups == NULL) {
         return NULL;

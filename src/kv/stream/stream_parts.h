@@ -11,7 +11,9 @@
  *               seen_ms, these are preceded by a zero byte and active_ms (u64)
  *     node      stream_node_row.h
  *     pending   number of its group, count; for each its ms less that of the one before, seq,
- *               number of its consumer, delivered_ms (u64), deliveries
+ *               number of its consumer (0: released), delivered_ms (u64), deliveries
+ *     idmp      duration_s, size_max, added, duplicates; its number is 0 within its kind
+ *     receipt   producer (slice), name (slice), ID
  *
  * Numbers are varints, an ID is two of them.
  */

@@ -11,6 +11,11 @@ uint64_t stream_group_pending_count(const struct stream_group *group)
     return group->pending.count;
 }
 
+uint64_t stream_group_released_count(const struct stream_group *group)
+{
+    return group->released_count;
+}
+
 uint64_t stream_consumer_pending_count(const struct stream_consumer *consumer)
 {
     return consumer->pending.count;
@@ -69,26 +74,65 @@ static struct slice numbers_of(const struct stream_pending *pending, uint8_t byt
     return slice_of(bytes, 32);
 }
 
+void stream_pending_attach(struct stream_group *group, const struct stream_pending *pending)
+{
+    if (pending->consumer == NULL) {
+        group->released_count++;
+    } else {
+        id_table_add(&pending->consumer->pending, &pending->id);
+    }
+}
+
+void stream_pending_detach(struct stream_group *group, const struct stream_pending *pending)
+{
+    if (pending->consumer == NULL) {
+        group->released_count--;
+    } else {
+        id_table_remove(&pending->consumer->pending, pending->id);
+    }
+}
+
+static int64_t next_rank(const struct stream *stream)
+{
+    return STREAM_RELEASED_FIRST + (int64_t)stream->next_number;
+}
+
 void stream_pending_put(struct stream_group *group, const struct stream_pending *pending)
 {
-    ASSERT(pending->consumer->pending.group == group);
+    struct stream *stream = group->stream;
+    const bool is_released = pending->consumer == NULL;
+    ASSERT(is_released ? stream_is_release_rank(pending->delivered_ms)
+                       : pending->consumer->pending.group == group);
     uint8_t bytes[32];
     /* Its number tells the consumer, and so the group, as long as it is there. */
-    stream_note(group->stream, CONTAINER_ADD_PENDING, pending->consumer->part.number,
+    stream_note(stream, CONTAINER_ADD_PENDING,
+                is_released ? group->part.number : pending->consumer->part.number,
                 numbers_of(pending, bytes), slice_of(NULL, 0));
+    /* Ranks come from the stream's numbers. A slot move brings ranks that this stream never gave.
+     */
+    if (is_released && pending->delivered_ms >= next_rank(stream)) {
+        stream_head_touch(stream);
+        stream->next_number = (uint64_t)(pending->delivered_ms - STREAM_RELEASED_FIRST) + 1;
+    }
     const struct stream_pending *old = id_table_find(&group->pending, pending->id);
     if (old == NULL) {
         id_table_add(&group->pending, pending);
-        id_table_add(&pending->consumer->pending, &pending->id);
-        group->stream->container.count++;
+        stream_pending_attach(group, pending);
+        stream->container.count++;
         return;
     }
     if (old->consumer != pending->consumer) {
-        id_table_remove(&old->consumer->pending, pending->id);
-        id_table_add(&pending->consumer->pending, &pending->id);
+        stream_pending_detach(group, old);
+        stream_pending_attach(group, pending);
     }
     struct stream_pending *changed = id_table_change(&group->pending, pending->id);
     *changed = *pending;
+}
+
+void stream_pending_release(struct stream_group *group, struct stream_id id, uint64_t deliveries)
+{
+    stream_pending_put(group,
+                       &(struct stream_pending){id, NULL, next_rank(group->stream), deliveries});
 }
 
 bool stream_pending_remove(struct stream_group *group, struct stream_id id)
@@ -100,21 +144,38 @@ bool stream_pending_remove(struct stream_group *group, struct stream_id id)
     }
     stream_note(group->stream, CONTAINER_REMOVE_PENDING, group->part.number,
                 stream_id_bytes(id, id_bytes), slice_of(NULL, 0));
-    id_table_remove(&pending->consumer->pending, id);
+    stream_pending_detach(group, pending);
     id_table_remove(&group->pending, id);
     stream_let_go(group->stream, id);
     group->stream->container.count--;
     return true;
 }
 
-const struct stream_consumer *stream_noted_consumer(const struct stream *stream, uint64_t number)
+static struct stream_consumer *noted_consumer(const struct stream *stream, uint64_t number)
 {
-    return (const struct stream_consumer *)(const void *)stream_find_named(stream, number);
+    return stream_part_kind(number) == STREAM_PART_CONSUMER
+               ? (struct stream_consumer *)(void *)stream_find_named(stream, number)
+               : NULL;
+}
+
+struct stream_pending stream_noted_pending(const struct element_change *change)
+{
+    struct bytes_reader reader = bytes_reader_of(change->element);
+    struct stream_pending pending = {
+        .consumer = noted_consumer(stream_of_const(change->container), change->index)};
+    pending.id.ms = bytes_get_u64(&reader);
+    pending.id.seq = bytes_get_u64(&reader);
+    pending.delivered_ms = (int64_t)bytes_get_u64(&reader);
+    pending.deliveries = bytes_get_u64(&reader);
+    return pending;
 }
 
 const struct stream_group *stream_noted_group(const struct stream *stream, uint64_t number)
 {
-    return (const struct stream_group *)(const void *)stream_find_named(stream, number);
+    const struct stream_consumer *consumer = noted_consumer(stream, number);
+    return consumer != NULL
+               ? consumer->pending.group
+               : (const struct stream_group *)(const void *)stream_find_named(stream, number);
 }
 
 static bool is_of_consumer(const void *record, const void *context)

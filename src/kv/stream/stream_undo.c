@@ -12,16 +12,18 @@
 
 /* What was done, and the further bytes of its step. */
 enum step_kind {
-    HEAD_CHANGED,  /* struct stream_head */
-    PART_ADDED,    /* none */
-    NAMED_CHANGED, /* struct named_state */
-    NAMED_DROPPED, /* struct named_state, name */
-    NODE_CHANGED,  /* header, the bytes that were replaced */
-    NODE_DROPPED,  /* header, all bytes */
-    STUB_DROPPED,  /* struct stub_home, the stub */
-    CHUNK_ADDED,   /* none */
-    CHUNK_CHANGED, /* a struct saved_pending for each removed record */
-    CHUNK_DROPPED, /* struct chunk_link */
+    HEAD_CHANGED,    /* struct stream_head */
+    PART_ADDED,      /* none */
+    NAMED_CHANGED,   /* struct named_state */
+    NAMED_DROPPED,   /* struct named_state, name */
+    NODE_CHANGED,    /* header, the bytes that were replaced */
+    NODE_DROPPED,    /* header, all bytes */
+    STUB_DROPPED,    /* struct stub_home, the stub */
+    CHUNK_ADDED,     /* none */
+    CHUNK_CHANGED,   /* a struct saved_pending for each removed record */
+    CHUNK_DROPPED,   /* struct chunk_link */
+    IDMP_CHANGED,    /* struct stream_idmp */
+    RECEIPT_DROPPED, /* the receipt, and the one before it if there is one */
 };
 
 struct step {
@@ -132,6 +134,30 @@ void stream_log_named(const struct stream *stream, const struct stream_part *par
         slice_of(&state, sizeof(state)), is_dropped ? name : slice_of(NULL, 0));
 }
 
+void stream_log_idmp(const struct stream *stream)
+{
+    if (stream == logged_stream) {
+        log_step((struct step){.kind = IDMP_CHANGED},
+                 slice_of(stream_idmp(stream), sizeof(struct stream_idmp)), slice_of(NULL, 0));
+    }
+}
+
+void stream_log_receipt_drop(const struct stream *stream, const struct kept_receipt *kept)
+{
+    if (stream != logged_stream) {
+        return;
+    }
+    const struct step step = {.kind = RECEIPT_DROPPED, .number = kept->part.number};
+    const size_t begin = inverse_log_begin(stream_log, &step, sizeof(step));
+    struct stream_receipt receipt = stream_receipt_of(kept);
+    stream_receipt_encode(&receipt, stream_log);
+    if (kept->previous != NULL) {
+        receipt = stream_receipt_of(kept->previous);
+        stream_receipt_encode(&receipt, stream_log);
+    }
+    inverse_log_end(stream_log, begin);
+}
+
 static uint32_t node_bytes(const struct stream_node *node)
 {
     return node->entries_end + node->tail_size;
@@ -209,7 +235,7 @@ void stream_log_splice(const struct id_table *table, struct id_splice splice)
     struct saved_pending saved[ID_CHUNK_RECORDS_MAX];
     for (uint32_t i = 0; i < splice.removed; i++) {
         const struct stream_pending *pending = id_chunk_at(table, chunk, splice.position + i);
-        saved[i] = (struct saved_pending){pending->id, pending->consumer->part.number,
+        saved[i] = (struct saved_pending){pending->id, stream_pending_owner(pending),
                                           pending->delivered_ms, pending->deliveries};
     }
     log_step((struct step){CHUNK_CHANGED, splice.place, splice.position, splice.added,
@@ -269,6 +295,10 @@ static void remove_added(struct stream *stream, uint64_t number)
         (void)stream_drop_node(stream, stream_nodes_count(stream) - 1);
     } else if (stream_part_kind(number) == STREAM_PART_GROUP) {
         stream_group_remove(find_named(stream, number));
+    } else if (stream_part_kind(number) == STREAM_PART_IDMP) {
+        stream_drop_idmp(stream);
+    } else if (stream_part_kind(number) == STREAM_PART_RECEIPT) {
+        stream_drop_kept(stream, stream->receipts->last);
     } else {
         stream_consumer_remove(find_named(stream, number));
     }
@@ -293,6 +323,28 @@ static void restore_named(struct stream *stream, const struct step *step, struct
     } else {
         stream_consumer_set_times(named, state.seen_ms, state.active_ms);
     }
+}
+
+/* ---- Receipts ---- */
+
+static void restore_idmp(struct stream *stream, struct slice bytes)
+{
+    struct stream_idmp idmp;
+    memcpy(&idmp, bytes.bytes, sizeof(idmp));
+    stream_set_idmp(stream, &idmp);
+}
+
+static void restore_receipt(struct stream *stream, uint64_t number, struct slice bytes)
+{
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    const struct stream_receipt receipt = stream_receipt_decode(&reader);
+    struct kept_receipt *previous = NULL;
+    if (bytes_left(&reader) > 0) {
+        const struct stream_receipt before = stream_receipt_decode(&reader);
+        previous = stream_find_kept(stream, &before);
+        ASSERT(previous != NULL);
+    }
+    stream_part_revive(stream, &stream_add_kept(stream, &receipt, number, previous)->part);
 }
 
 /* ---- Nodes ---- */
@@ -396,7 +448,7 @@ static void restore_records(struct stream *stream, const struct step *step, stru
     const struct id_chunk *chunk = id_table_chunk_at(table, step->place);
     for (uint32_t i = 0; i < step->added; i++) {
         const struct stream_pending *pending = id_chunk_at(table, chunk, step->offset + i);
-        id_table_remove(&pending->consumer->pending, pending->id);
+        stream_pending_detach(table->group, pending);
         stream_let_go(stream, pending->id);
     }
     struct stream_pending records[ID_CHUNK_RECORDS_MAX];
@@ -404,9 +456,10 @@ static void restore_records(struct stream *stream, const struct step *step, stru
     for (uint32_t i = 0; i < count; i++) {
         struct saved_pending saved;
         memcpy(&saved, bytes.bytes + i * sizeof(saved), sizeof(saved));
-        records[i] = (struct stream_pending){saved.id, find_named(stream, saved.consumer),
-                                             saved.delivered_ms, saved.deliveries};
-        id_table_add(&records[i].consumer->pending, &saved.id);
+        records[i] = (struct stream_pending){
+            saved.id, saved.consumer == 0 ? NULL : find_named(stream, saved.consumer),
+            saved.delivered_ms, saved.deliveries};
+        stream_pending_attach(table->group, &records[i]);
     }
     id_table_splice(table, (struct id_splice){step->place, step->offset, step->added, count},
                     records);
@@ -465,6 +518,12 @@ static void apply(struct container *container, struct slice log)
             break;
         case CHUNK_DROPPED:
             restore_chunk(stream, &step, bytes);
+            break;
+        case IDMP_CHANGED:
+            restore_idmp(stream, bytes);
+            break;
+        case RECEIPT_DROPPED:
+            restore_receipt(stream, step.number, bytes);
             break;
         }
     }

@@ -12,6 +12,7 @@
 
 struct id_chunk;
 struct id_table;
+struct kept_receipt;
 struct stream_part;
 
 extern const struct undo_operations stream_undo;
@@ -30,6 +31,9 @@ void stream_log_resume(struct stream_logging logging);
 void stream_log_head(const struct stream *stream);
 /* A group or a consumer is changed, or dropped with nothing in it. */
 void stream_log_named(const struct stream *stream, const struct stream_part *part, bool is_dropped);
+/* The settings of receipts change; a receipt is dropped. */
+void stream_log_idmp(const struct stream *stream);
+void stream_log_receipt_drop(const struct stream *stream, const struct kept_receipt *kept);
 /* A node gets entries or another header; loses count entries from an offset on; loses its shared
  * fields; is dropped. */
 void stream_log_node_end(const struct stream *stream, uint32_t position);
@@ -48,7 +52,7 @@ struct id_splice {
 };
 void stream_log_splice(const struct id_table *table, struct id_splice splice);
 
-/* These come after the change. A group, a consumer or the last node was added. */
+/* These come after the change. A part other than a chunk was added. */
 void stream_log_added(const struct stream *stream, const struct stream_part *part);
 void stream_log_chunk_added(const struct id_table *table, uint32_t place);
 /* A chunk whose records were logged has left that place, and is still linked by its number. */

@@ -15,6 +15,7 @@ struct pieces {
     size_t count;
     struct slice unseen; /* of the replies to looks, which are then in seen */
     struct buf seen;
+    uint64_t quota; /* of the layout, if the merge has to apply it */
 };
 
 /* Neither a budget nor the limit of the reply may stop a write halfway, so they apply only to the
@@ -66,10 +67,14 @@ static void reply_with(void *context, struct slice reply)
     buf_append_slice(((struct pieces *)context)->whole->reply->out, reply);
 }
 
-static void add_piece(void *context, uint32_t position, const struct slice *words, uint32_t count)
+static struct slice add_piece(void *context, uint32_t position, const struct slice *words,
+                              uint32_t count)
 {
+    struct pieces *pieces = context;
+    const size_t begin = buf_size(&pieces->replies);
     (void)position;
-    run_piece(context, words, count, false);
+    run_piece(pieces, words, count, false);
+    return slice_of(buf_slice(&pieces->replies).bytes + begin, buf_size(&pieces->replies) - begin);
 }
 
 /* Appends the reply of the whole command if there are pieces, and frees them. */
@@ -84,7 +89,8 @@ static void merge(struct pieces *pieces, enum merge rule, uint64_t seed)
                                       .count = pieces->count,
                                       .prng = &prng,
                                       .cursor = rule == MERGE_SCAN ? across_find_cursor(whole) : 0,
-                                      .keyspace = whole->keyspace};
+                                      .keyspace = whole->keyspace,
+                                      .quota = pieces->quota};
     const bool is_wanted = !pieces->scratch->is_stopped && !whole->reply->is_cut;
     for (size_t i = 0; i < all.count && is_wanted; i++) {
         all.replies[i] = reply_take_whole(&rest);
@@ -116,6 +122,7 @@ static void run_key_by_key(struct pieces *pieces, const struct across_layout *la
         run_piece(pieces, words, across_cut(whole, layout, i, i + 1, words), false);
     }
     mem_free(words);
+    pieces->quota = layout->quota;
     merge(pieces, is_pop ? MERGE_FIRST : whole->command->merge, 0);
 }
 

@@ -10,6 +10,7 @@
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_journal.h"
 #include "kv/stream/stream_group.h"
+#include "kv/stream/stream_receipts.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 #include "kv/types/set.h"
@@ -107,6 +108,15 @@ static bool is_being_saved(const struct container *container)
     return container_parts_of(container) != NULL && container_parts_of(container)->is_walked;
 }
 
+static void change_receipts(struct stream *stream, struct prng *prng, struct stream_id id)
+{
+    const uint8_t names[] = {(uint8_t)prng_below(prng, 9), (uint8_t)prng_below(prng, 40)};
+    stream_set_idmp(stream, &(struct stream_idmp){1, 20, id.ms, names[1]});
+    stream_receipts_expire(stream, id.ms / 2, 2);
+    stream_receipt_put(stream,
+                       &(struct stream_receipt){slice_of(names, 1), slice_of(names + 1, 1), id});
+}
+
 static void change_stream(struct stream *stream, struct prng *prng, bool grows)
 {
     struct text value = draw_value(prng);
@@ -116,6 +126,11 @@ static void change_stream(struct stream *stream, struct prng *prng, bool grows)
     if (what < (grows ? 500 : 100)) {
         id.ms++;
         stream_append(stream, id, texts, 1, &container_limits_default);
+        if (what % 4 == 0) {
+            change_receipts(stream, prng, id);
+        } else if (what % 16 == 1 && stream_groups_count(stream) > 0) {
+            stream_pending_release(stream_group_at(stream, 0), id, what);
+        }
     } else if (what < 700) {
         id.ms = prng_below(prng, id.ms + 1);
         (void)stream_delete(stream, id);
