@@ -320,11 +320,15 @@ def test_older_and_newer_forms_arrive(rig):
     newer += key(27, b"s5", stream(2, head + b"\1" + group + producers))
     newer += metadata + string(b"marked") + key(2, b"empty", b"\0")
     rig.empty()
-    rig.load(rdb(newer, header=b"REDIS0014"), 0, "XNACK")
+    rig.load(rdb(newer, header=b"REDIS0014"))
     assert rig.keys() == "marked s4 s5"
     assert rig("XRANGE", "s4", "-", "+") == rig("XRANGE", "s5", "-", "+") == entries
     pending = [(row[0], row[1], row[3]) for row in rig("XPENDING", "s5", "g", "-", "+", 9)]
     assert pending == [(b"5-0", b"c", 3), (b"5-1", b"", 1)]
+    assert rig("XPENDING", "s5", "g")[3] == [[b"c", b"1"]]
+    for name in ("s4", "s5"):
+        assert rig("XINFO", "STREAM", name)[14:26:2][-2:] == [b"iids-added", b"iids-duplicates"]
+        assert rig("XINFO", "STREAM", name)[15:26:2] == [16, 16, 0, 0, 1, 0]
     rig.load(rdb(key(25, b"gone", bytes(8) + listpack(b"f", b"v", 1000))), 0, "not taken: 0")
 
 
@@ -416,6 +420,23 @@ def test_large_values_come_in_parts(rig):
         rig.run("import dump.rdb", 0, "taken: 10 keys")
         rig("CONFIG", "SET", "command-max-steps", OPTIONS["command-max-steps"])
         expect_same(rig, source)
+
+
+def test_idempotent_ids_and_released_entries_come_in_parts(rig):
+    additions = [("XADD", "s", "IDMP", i % 20, i, "*", "f", "v") for i in range(1500)]
+    ids = rig.client.pipeline(additions)
+    rig("XGROUP", "CREATE", "s", "g", 0)
+    rig("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">")
+    rig("XNACK", "s", "g", "SILENT", "IDS", 3, ids[9], ids[1], ids[5])
+    rig("XDEL", "s", ids[5])
+    value = rig("DUMP", "s")
+    rig.empty()
+    rig("CONFIG", "SET", "command-max-growth", "64kb")
+    rig.load(rdb(key(value[0], b"s", value[1:-10]), header=b"REDIS0014"))
+    assert rig.client.pipeline(additions) == ids
+    assert rig("XLEN", "s") == 1499 and rig("XPENDING", "s", "g")[::3] == [1500, [[b"c", b"1497"]]]
+    claimed = rig("XREADGROUP", "GROUP", "g", "d", "CLAIM", 10**9, "STREAMS", "s", ">")[0][1]
+    assert [(entry[0], entry[3]) for entry in claimed] == [(ids[9], 0), (ids[1], 0)]
 
 
 def test_fields_keep_their_times_in_parts(rig):
@@ -518,12 +539,18 @@ def test_commands_of_later_servers_arrive(rig):
         [b"RESTORE", b"s", b"0", payload(producers, 13)],
         *("XCFGSET s IDMP-MAXSIZE 5", "XIDMPRECORD s p i 5-1"),
         "XADD s KEEPREF IDMP p j MAXLEN = 2 LIMIT 1 6-0 f v",
+        *("XADD t IDMP p i 9000000000000-0 f v", "XADD t IDMP p i 9000000000001-0 f v"),
+        *("XADD t IDMP p i * f v", "XADD t IDMP p i 9000000000001-0 f v"),
+        *("XGROUP CREATE t g 0", "XNACK t g FAIL IDS 1 9000000000000-0 RETRYCOUNT 4 FORCE"),
         *("HSETEX h NX PXAT 1000 FIELDS 2 a 1 gone 1", "HINCRBY h a 1", "HPERSIST h FIELDS 1 a"),
         *("HSETEX h FIELDS 1 b 3 PXAT 1000", f"HPEXPIREAT h {YEAR_2100_MS} FIELDS 1 b XX"),
     ]
     rig.write("input", aof(*commands))
     rig.fill()
-    rig.run("import input --force", 0, "note: the IDs of idempotent stream producers")
+    rig.run("import input --force", 0)
+    assert rig("XADD", "t", "IDMP", "p", "i", "*", "f", "v") == b"9000000000001-0"
+    assert rig("XLEN", "t") == 2 and rig("XINFO", "STREAM", "s")[16:18] == [b"idmp-maxsize", 5]
+    assert rig("XPENDING", "t", "g", "-", "+", 9) == [[b"9000000000000-0", b"", -1, 4]]
     assert rig("FCALL", "price", 0) == 8
     assert rig("HPEXPIRETIME", "valkey", "FIELDS", 1, "f") == [YEAR_2100_MS]
     assert [entry[0] for entry in rig("XRANGE", "s", "-", "+")] == [b"5-1", b"6-0"]

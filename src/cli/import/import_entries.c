@@ -6,7 +6,6 @@
 #include "base/dump_block.h"
 #include "base/limits.h"
 #include "base/rdb.h"
-#include "cli/import/import_value.h"
 
 /* ---- IDs ---- */
 
@@ -36,44 +35,17 @@ static struct slice since(const struct bytes_reader *reader, const uint8_t *begi
     return slice_of(begin, (size_t)(reader->at - begin));
 }
 
-/* released receives the pending entries without an owner, which the fifth version appends. */
-static struct dump_group get_group(struct bytes_reader *reader, uint32_t type,
-                                   struct dump_pending_list *released)
-{
-    struct dump_group group = dump_get_group(reader, type);
-    *released = type >= IMPORT_TYPE_STREAM_5 ? dump_get_pending_list(reader, false)
-                                             : (struct dump_pending_list){.count = 0};
-    return group;
-}
-
 struct import_group_counts import_entries_count_groups(const struct import_entries *stream)
 {
     struct bytes_reader reader = bytes_reader_of(stream->groups);
     struct import_group_counts counts = {0};
     for (uint64_t left = rdb_get_length(&reader); left > 0 && !reader.bad; left--) {
-        struct dump_pending_list released;
-        struct dump_group group = get_group(&reader, stream->type, &released);
+        struct dump_group group = dump_get_group(&reader, stream->type);
         counts.groups++;
         counts.consumers += group.consumers_count;
         counts.pending += group.pending.count;
     }
     return counts;
-}
-
-/* Returns whether there were any. */
-static bool skip_producers(struct bytes_reader *reader)
-{
-    (void)dump_get_id(reader); /* how long and how many IDs are remembered */
-    uint64_t producers = rdb_get_length(reader);
-    for (uint64_t i = 0; i < producers && !reader->bad; i++) {
-        rdb_skip_text(reader);
-        for (uint64_t left = rdb_get_length(reader); left > 0 && !reader->bad; left--) {
-            rdb_skip_text(reader);
-            (void)dump_get_id(reader);
-        }
-    }
-    (void)dump_get_id(reader); /* two counters */
-    return producers > 0;
 }
 
 struct import_entries import_entries_read(struct bytes_reader *reader, uint32_t type)
@@ -88,12 +60,10 @@ struct import_entries import_entries_read(struct bytes_reader *reader, uint32_t 
     stream.counters = dump_get_counters(reader, type);
     begin = reader->at;
     for (uint64_t left = rdb_get_length(reader); left > 0 && !reader->bad; left--) {
-        struct dump_pending_list released;
-        (void)get_group(reader, type, &released);
-        stream.has_released |= released.count > 0;
+        stream.has_released |= dump_get_group(reader, type).released.count > 0;
     }
     stream.groups = since(reader, begin);
-    stream.has_producers = type >= IMPORT_TYPE_STREAM_4 && skip_producers(reader);
+    stream.receipts = dump_get_receipts(reader, type);
     return stream;
 }
 
@@ -151,28 +121,31 @@ static void put_consumer(struct buf *out, const struct dump_consumer *consumer,
     put_list(out, &consumer->pending, omitted);
 }
 
-static void put_group(struct buf *out, const struct dump_group *group,
-                      const struct dump_pending_list *released, const struct import_ids *omitted)
+static void put_group(struct buf *out, const struct dump_group *group, bool is_plain,
+                      const struct import_ids *omitted)
 {
+    const bool adds_owner = is_plain && group->released.count > 0;
     buf_append_slice(out, group->name);
     put_lengths(out, group->last);
     rdb_put_length(out, group->entries_read);
     put_list(out, &group->pending, omitted);
-    rdb_put_length(out, group->consumers_count + (released->count > 0));
+    rdb_put_length(out, group->consumers_count + adds_owner);
     struct bytes_reader reader = bytes_reader_of(group->consumers);
     for (uint64_t i = 0; i < group->consumers_count; i++) {
         struct dump_consumer consumer = dump_get_consumer(&reader, group->type);
         put_consumer(out, &consumer, omitted);
     }
-    /* Here every pending entry has an owner. Redis shows the empty name for these, too. */
-    if (released->count > 0) {
-        struct dump_consumer nobody = {.name = SLICE_LITERAL("\0"), .pending = *released};
+    /* In RDB_STREAM_3, every pending entry has an owner. Redis shows the empty name for these. */
+    if (adds_owner) {
+        struct dump_consumer nobody = {.name = SLICE_LITERAL("\0"), .pending = group->released};
         put_consumer(out, &nobody, omitted);
+    } else if (!is_plain) {
+        put_list(out, &group->released, omitted);
     }
 }
 
-void import_entries_put(struct buf *out, const struct import_entries *stream,
-                        const struct import_ids *omitted)
+static void put_stream(struct buf *out, const struct import_entries *stream, bool is_plain,
+                       const struct import_ids *omitted)
 {
     buf_append_slice(out, stream->nodes);
     rdb_put_length(out, stream->counters.length);
@@ -184,10 +157,39 @@ void import_entries_put(struct buf *out, const struct import_entries *stream,
     uint64_t count = rdb_get_length(&reader);
     rdb_put_length(out, count);
     for (uint64_t i = 0; i < count; i++) {
-        struct dump_pending_list released;
-        struct dump_group group = get_group(&reader, stream->type, &released);
-        put_group(out, &group, &released, omitted);
+        struct dump_group group = dump_get_group(&reader, stream->type);
+        put_group(out, &group, is_plain, omitted);
     }
+    if (!is_plain) {
+        dump_put_receipts(out, &stream->receipts.idmp, stream->receipts.producers);
+    }
+}
+
+uint8_t import_entries_put(struct buf *out, const struct import_entries *stream,
+                           const struct import_ids *omitted)
+{
+    const bool is_plain = !stream->has_released && !stream->receipts.is_used;
+    put_stream(out, stream, is_plain, omitted);
+    return is_plain ? RDB_STREAM_3 : RDB_STREAM_5;
+}
+
+const char import_note_producers[] =
+    "the IDs of idempotent stream producers (XADD IDMP) need feature level 7, and are not imported";
+
+const char *import_entries_make_plain(uint8_t *type, struct slice *value, struct buf *scratch)
+{
+    if (*type != RDB_STREAM_4 && *type != RDB_STREAM_5) {
+        return NULL;
+    }
+    struct bytes_reader reader = bytes_reader_of(*value);
+    const struct import_entries stream = import_entries_read(&reader, *type);
+    buf_clear(scratch);
+    put_stream(scratch, &stream, true, NULL);
+    *type = RDB_STREAM_3;
+    *value = buf_slice(scratch);
+    return stream.has_released ? "below feature level 7, stream entries that XNACK released are "
+                                 "pending for the consumer \"\""
+                               : import_note_producers;
 }
 
 /* ---- Pending entries ---- */
@@ -201,7 +203,7 @@ struct pending_walk {
     struct buf consumer_name;
 };
 
-static struct slice decode(struct slice encoded, struct buf *scratch)
+struct slice import_entries_decode(struct slice encoded, struct buf *scratch)
 {
     struct bytes_reader reader = bytes_reader_of(encoded);
     uint64_t room = LIMIT_BULK_BYTES;
@@ -211,7 +213,10 @@ static struct slice decode(struct slice encoded, struct buf *scratch)
 static bool visit_consumer(void *context, const struct dump_consumer *consumer)
 {
     struct pending_walk *walk = context;
-    walk->pending.consumer = decode(consumer->name, &walk->consumer_name);
+    walk->pending.is_released = consumer == NULL;
+    if (consumer != NULL) {
+        walk->pending.consumer = import_entries_decode(consumer->name, &walk->consumer_name);
+    }
     return true;
 }
 
@@ -230,9 +235,8 @@ bool import_entries_visit_pending(const struct import_entries *stream,
     struct bytes_reader reader = bytes_reader_of(stream->groups);
     bool is_good = true;
     for (uint64_t left = rdb_get_length(&reader); left > 0 && is_good; left--) {
-        struct dump_pending_list released;
-        struct dump_group group = get_group(&reader, stream->type, &released);
-        walk.pending.group = decode(group.name, &walk.group_name);
+        struct dump_group group = dump_get_group(&reader, stream->type);
+        walk.pending.group = import_entries_decode(group.name, &walk.group_name);
         is_good = dump_walk_group(
             &group, &(struct dump_group_visitor){visit_consumer, visit_pending, &walk});
     }

@@ -19,8 +19,8 @@ struct import_entries {
     struct slice nodes;
     struct dump_counters counters;
     struct slice groups;
-    bool has_producers; /* of XADD IDMP */
-    bool has_released;  /* pending entries that no consumer owns, after XNACK */
+    struct dump_receipts receipts;
+    bool has_released; /* pending entries that no consumer owns, after XNACK */
 };
 
 /* Reads a stream, and sets reader->bad if it is malformed. The nodes are not opened. */
@@ -46,14 +46,23 @@ struct import_ids {
     uint32_t capacity;
 };
 
-/* Appends the stream as a value of type RDB_STREAM_3. Pending entries with an ID in omitted are
- * left out; NULL omits none. */
-void import_entries_put(struct buf *out, const struct import_entries *stream,
-                        const struct import_ids *omitted);
+/* Appends the stream as a value, and returns its type: RDB_STREAM_5 if it needs that, and else
+ * RDB_STREAM_3. Pending entries with an ID in omitted are left out; NULL omits none. */
+uint8_t import_entries_put(struct buf *out, const struct import_entries *stream,
+                           const struct import_ids *omitted);
+
+/* For a cluster below LEVEL_LATER_STREAMS: turns a well-formed value of a later stream type into
+ * RDB_STREAM_3, in scratch. Returns a static note on what is lost, or NULL for any other type. */
+const char *import_entries_make_plain(uint8_t *type, struct slice *value, struct buf *scratch);
+extern const char import_note_producers[];
+
+/* Decodes a name that dump_groups.h has left encoded. */
+struct slice import_entries_decode(struct slice encoded, struct buf *scratch);
 
 struct import_pending {
     struct slice group;
     struct slice consumer;
+    bool is_released; /* it has no consumer */
     struct dump_pending entry;
 };
 

@@ -227,12 +227,13 @@ static bool note_id(void *context, const struct dump_element *element)
 static bool send_groups(struct builder *builder, const struct import_entries *stream)
 {
     struct sender *sender = &builder->sender;
-    struct import_entries empty = {
-        .type = stream->type, .nodes = SLICE_LITERAL("\0"), .groups = stream->groups};
+    struct import_entries empty = *stream;
+    empty.nodes = SLICE_LITERAL("\0");
+    empty.counters = (struct dump_counters){.length = 0};
+    empty.receipts.producers = slice_of(NULL, 0);
     struct buf value = {0};
-    import_entries_put(&value, &empty, builder->claims ? &builder->ids : NULL);
-    struct import_rdb_item item = {
-        .key = sender->key, .type = RDB_STREAM_3, .value = buf_slice(&value)};
+    const uint8_t type = import_entries_put(&value, &empty, builder->claims ? &builder->ids : NULL);
+    struct import_rdb_item item = {.key = sender->key, .type = type, .value = buf_slice(&value)};
     bool fits = import_restore_fits(sender->target, &item);
     if (fits) {
         import_put_restore(import_target_add(shard_of(sender), sender->database, NULL), &item);
@@ -250,16 +251,56 @@ static bool claim(void *context, const struct import_pending *pending)
     }
     struct arguments arguments = {.count = 0};
     push(&arguments, pending->group);
-    push(&arguments, pending->consumer);
-    push_word(&arguments, "0");
-    push_id(&arguments, pending->entry.id);
-    push_word(&arguments, "TIME");
-    push_number(&arguments, pending->entry.delivered_ms);
+    if (pending->is_released) {
+        push_word(&arguments, "FAIL");
+        push_word(&arguments, "IDS");
+        push_word(&arguments, "1");
+        push_id(&arguments, pending->entry.id);
+    } else {
+        push(&arguments, pending->consumer);
+        push_word(&arguments, "0");
+        push_id(&arguments, pending->entry.id);
+        push_word(&arguments, "TIME");
+        push_number(&arguments, pending->entry.delivered_ms);
+    }
     push_word(&arguments, "RETRYCOUNT");
     push_number(&arguments, (int64_t)pending->entry.deliveries);
     push_word(&arguments, "FORCE");
-    push_word(&arguments, "JUSTID");
-    add(sender, SLICE_LITERAL("XCLAIM"), &arguments, NULL);
+    if (!pending->is_released) {
+        push_word(&arguments, "JUSTID");
+    }
+    add(sender, slice_of_string(pending->is_released ? "XNACK" : "XCLAIM"), &arguments, NULL);
+    return true;
+}
+
+/* XIDMPRECORD refuses the receipt of a deleted entry. A replayed XADD stores it, and adds no entry
+ * because its ID is not above the last one. The receipt of a higher ID is left out. */
+struct receipt_sender {
+    struct sender *sender;
+    struct stream_id last;
+    struct buf scratch;
+};
+
+static bool send_receipt(void *context, const struct stream_receipt *encoded)
+{
+    enum { RECEIPT_WEIGHT = 256 };
+    struct receipt_sender *receipts = context;
+    if (stream_id_compare(encoded->id, receipts->last) > 0) {
+        return true;
+    }
+    if (!make_room(receipts->sender,
+                   RECEIPT_WEIGHT + encoded->producer.size + encoded->name.size)) {
+        return false;
+    }
+    struct arguments arguments = {.count = 0};
+    push_word(&arguments, "IDMP");
+    push(&arguments, import_entries_decode(encoded->producer, &receipts->scratch));
+    push(&arguments, import_entries_decode(encoded->name, &receipts->scratch));
+    push_word(&arguments, "REPLAYED");
+    push_id(&arguments, encoded->id);
+    push_word(&arguments, "");
+    push_word(&arguments, "");
+    add(receipts->sender, SLICE_LITERAL("XADD"), &arguments, NULL);
     return true;
 }
 
@@ -283,7 +324,10 @@ static bool send_stream(struct builder *builder, const struct import_rdb_item *i
     push_word(&arguments, "MAXDELETEDID");
     push_id(&arguments, stream.counters.max_deleted);
     add(sender, SLICE_LITERAL("XSETID"), &arguments, NULL);
-    return flush(sender);
+    struct receipt_sender receipts = {.sender = sender, .last = stream.counters.last};
+    const bool is_sent = dump_walk_receipts(&stream.receipts, send_receipt, &receipts);
+    buf_deinit(&receipts.scratch);
+    return is_sent && flush(sender);
 }
 
 /* ---- Values of modules ---- */

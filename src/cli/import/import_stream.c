@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "base/level.h"
 #include "base/number.h"
 #include "cli/import/import_keys.h"
 #include "cli/import/import_load.h"
@@ -213,6 +214,7 @@ static void send_command(struct import_stream *stream, struct import_target *tar
         return;
     }
     target->report->has_seen_json |= is_json;
+    stream->rewrite.keeps_producers = target->limits.level >= LEVEL_LATER_STREAMS;
     const struct resp_command *command = import_rewrite(&stream->rewrite, original);
     enum route route = target->has_only ? route_of(stream, original, target->only) : ROUTE_SEND;
     stream->is_lost |= route == ROUTE_LOST;

@@ -4,6 +4,7 @@
 #include "base/crc64.h"
 #include "base/rdb.h"
 #include "cli/import/import_elements.h"
+#include "cli/import/import_entries.h"
 #include "cli/import/import_rdb.h"
 #include "cli/import/import_rewrite.h"
 #include "unit/cli/import/import_lab.h"
@@ -57,12 +58,17 @@ UNIT_TEST(import_formats, values_are_converted_to_what_restore_reads)
         struct import_rdb_item item;
         import_lab_put(&file, row->file);
         CU_ASSERT(import_rdb_begin(&rdb, buf_slice(&file)));
-        CU_ASSERT(import_rdb_next(&rdb, &item) == IMPORT_RDB_KEY && item.type == row->type);
+        CU_ASSERT(import_rdb_next(&rdb, &item) == IMPORT_RDB_KEY);
+        struct buf plain = {0}; /* as for a cluster below feature level 7 */
+        const char *note = import_entries_make_plain(&item.type, &item.value, &plain);
+        item.note = note != NULL ? note : item.note;
+        CU_ASSERT_EQUAL(item.type, row->type);
         CU_ASSERT(row->value == NULL || is(item.value, row->value));
         EXPECT_TEXT(item.note == NULL ? "" : item.note, row->note);
         CU_ASSERT_EQUAL(import_rdb_next(&rdb, &item), IMPORT_RDB_END);
         CU_ASSERT_EQUAL(import_rdb_offset(&rdb), buf_size(&file));
         import_rdb_end(&rdb);
+        buf_deinit(&plain);
         buf_deinit(&file);
     }
 }

@@ -302,10 +302,11 @@ static const struct row replacements[] = {
      "<INCR a><INCR b><SCRIPT LOAD a><SCRIPT FLUSH><XGROUP A k><XGROUP B k><SCRIPT>"
      "<FUNCTION LOAD #!><FUNCTION LOAD><FUNCTION DELETE l><XCFGSET k 1><SET load v><INCR c>",
      {HAS_KEYS},
-     ENDS(CTL_OK, "note: ...",
+     ENDS(CTL_OK, "",
           OPEN LOOK CHECK TRY("INCR a") TRY("SCRIPT LOAD a") TRY("SCRIPT FLUSH") TRY("XGROUP A k")
               TRY("XGROUP B k") TRY("SCRIPT") TRY("FUNCTION LOAD #!") TRIAL("#!", "")
-                  TRY("FUNCTION DELETE l") TRY("SET load v") TRY_OWN PAUSE EMPTY "...")},
+                  TRY("FUNCTION DELETE l") TRY("XCFGSET k 1") TRY("SET load v") TRY_OWN PAUSE EMPTY
+          "...")},
     {"f --force",
      "<SELECT 15><MOVE 16 15><COPY 16 16 DB 15><SWAPDB 0 15><SET 16 16 EX 16><SET k {200}>",
      {HAS_KEYS, BULK_MAX("400")},
