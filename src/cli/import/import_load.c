@@ -4,6 +4,7 @@
 #include "base/crc64.h"
 #include "base/level.h"
 #include "base/rdb.h"
+#include "cli/import/import_entries.h"
 #include "cli/import/import_interrupt.h"
 #include "cli/import/import_parts.h"
 #include "cli/import/import_search.h"
@@ -246,7 +247,12 @@ enum ctl_exit import_load(struct import_target *target, struct slice file,
     struct import_rdb rdb;
     struct import_rdb_item item;
     enum ctl_exit answer = import_rdb_begin(&rdb, file) ? CTL_OK : CTL_NO;
+    struct buf plain = {0};
     while (answer == CTL_OK && import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
+        if (item.kind == IMPORT_RDB_KEY && target->limits.level < LEVEL_LATER_STREAMS) {
+            const char *note = import_entries_make_plain(&item.type, &item.value, &plain);
+            item.note = note != NULL ? note : item.note;
+        }
         if (item.note != NULL) {
             import_report_note(target->report, item.note);
         }
@@ -263,6 +269,7 @@ enum ctl_exit import_load(struct import_target *target, struct slice file,
         }
     }
     note_compat(target, import_rdb_compat(&rdb));
+    buf_deinit(&plain);
     import_rdb_end(&rdb);
     return answer == CTL_OK ? import_target_flush(target) : answer;
 }

@@ -4,6 +4,7 @@
 #include "base/crc64.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "cli/import/import_entries.h"
 #include "cli/import/import_load.h"
 #include "cli/import/import_search.h"
 #include "cli/import/import_value.h"
@@ -62,8 +63,9 @@ static enum stream_option next_option(const struct resp_command *command, uint32
 }
 
 /* Redis propagates "MAXLEN ~ 100 LIMIT 10" as "MAXLEN = 130 LIMIT 10", and ignores each LIMIT when
- * it replays that. Before 6.2 it accepts MAXLEN several times, and uses the last one. An XADD with
- * IDMP is propagated only if it was no duplicate, so the entry is added without that option. */
+ * it replays that. Before 6.2 it accepts MAXLEN several times, and uses the last one. The source
+ * has decided whether an XADD with IDMP is a duplicate, and REPLAYED makes the cluster follow it.
+ */
 static void rewrite_trimming(struct import_rewrite *rewrite, const struct resp_command *original)
 {
     uint32_t trim = 0;
@@ -76,11 +78,19 @@ static void rewrite_trimming(struct import_rewrite *rewrite, const struct resp_c
     end = 2;
     copy(rewrite, original, 0, end);
     for (uint32_t at = end; (option = next_option(original, &end)) != OPTION_NONE; at = end) {
-        if (option == OPTION_PRODUCER) {
+        if (option == OPTION_PRODUCER && rewrite->keeps_producers) {
+            copy(rewrite, original, at, end);
+            add(rewrite, SLICE_LITERAL("REPLAYED"));
+        } else if (option == OPTION_PRODUCER) {
             rewrite->note = import_note_producers;
         } else if (option == OPTION_FLAG || at == trim || (option == OPTION_LIMIT && !is_exact)) {
             copy(rewrite, original, at, end);
         }
+    }
+    if (rewrite->note != NULL && end < original->arguments_count &&
+        slice_is_word(original->arguments[end], "*")) {
+        rewrite->command.arguments_count = 0; /* A duplicate got no ID, and added no entry. */
+        return;
     }
     copy(rewrite, original, end, UINT32_MAX);
 }
@@ -173,11 +183,18 @@ static struct slice convert_value(struct import_rewrite *rewrite, struct slice p
         buf_deinit(&scratch);
         return payload;
     }
+
+    struct buf plain = {0};
+    if (!rewrite->keeps_producers) {
+        const char *note = import_entries_make_plain(&value.type, &value.bytes, &plain);
+        value.note = note != NULL ? note : value.note;
+    }
     bytes_put_u8(&rewrite->payload, value.type);
     buf_append_slice(&rewrite->payload, value.bytes);
     import_put_footer(&rewrite->payload, 0);
     rewrite->note = value.note;
     buf_deinit(&scratch);
+    buf_deinit(&plain);
     return buf_slice(&rewrite->payload);
 }
 
@@ -298,7 +315,8 @@ static bool rewrite_command(struct import_rewrite *rewrite, const struct resp_co
     if (slice_is_word(verb, "xgroup")) {
         return rewrite_group(rewrite, original);
     }
-    if (slice_is_word(verb, "xcfgset") || slice_is_word(verb, "xidmprecord")) {
+    if (!rewrite->keeps_producers &&
+        (slice_is_word(verb, "xcfgset") || slice_is_word(verb, "xidmprecord"))) {
         rewrite->note = import_note_producers; /* both concern nothing else */
         return true;
     }

@@ -17,6 +17,7 @@
 struct import_rewrite {
     const char *note;     /* a static text on what the last command lost; or NULL */
     const char *obstacle; /* a static text on why the last command must not be sent; or NULL */
+    bool keeps_producers; /* set by the caller: the cluster is at LEVEL_LATER_STREAMS */
     struct resp_command command;
     struct slice *words;
     uint32_t capacity;

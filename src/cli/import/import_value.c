@@ -161,8 +161,8 @@ static bool skip_value(struct bytes_reader *reader, uint32_t type)
     case RDB_STREAM:
     case RDB_STREAM_2:
     case RDB_STREAM_3:
-    case IMPORT_TYPE_STREAM_4:
-    case IMPORT_TYPE_STREAM_5:
+    case RDB_STREAM_4:
+    case RDB_STREAM_5:
         (void)import_entries_read(reader, type);
         return true;
     case RDB_HASH_TIMED:
@@ -209,23 +209,14 @@ void import_value_module_name(uint64_t id, char out[10])
 
 const char import_note_blessed[] = "keys that BLESS protects from eviction lose that protection";
 
-const char import_note_producers[] =
-    "the IDs of idempotent stream producers (XADD IDMP) are not imported";
-
 static void convert_stream(uint32_t type, struct slice value, struct buf *scratch,
                            struct import_value *out)
 {
     struct bytes_reader reader = bytes_reader_of(value);
     struct import_entries stream = import_entries_read(&reader, type);
     bool was_miscounted = import_entries_recount(&stream);
-    if (stream.has_released) {
-        out->note = "stream entries that XNACK released are pending for the consumer \"\"";
-    } else if (stream.has_producers) {
-        out->note = import_note_producers;
-    }
     if (was_miscounted || type > RDB_STREAM_3) {
-        import_entries_put(scratch, &stream, NULL);
-        out->type = RDB_STREAM_3;
+        out->type = import_entries_put(scratch, &stream, NULL);
         out->bytes = buf_slice(scratch);
     }
 }
@@ -258,8 +249,8 @@ bool import_value_read(struct bytes_reader *reader, uint32_t type,
     case RDB_STREAM:
     case RDB_STREAM_2:
     case RDB_STREAM_3:
-    case IMPORT_TYPE_STREAM_4:
-    case IMPORT_TYPE_STREAM_5:
+    case RDB_STREAM_4:
+    case RDB_STREAM_5:
         if (!reader->bad) {
             convert_stream(type, value, scratch, out);
         }

@@ -8,20 +8,11 @@
 
 #include "command/rdb/dump_convert.h"
 
-/* command/rdb/dump_convert.h and base/rdb.h have the other types. */
-enum {
-    IMPORT_TYPE_STREAM_4 = 26, /* with idempotent producers */
-    IMPORT_TYPE_STREAM_5 = 27, /* with pending entries that no consumer owns */
-};
-
 /* Skips what a module has written, up to its end mark. */
 void import_value_skip_module(struct bytes_reader *reader);
 
 /* Reads the number by which a module calls itself: nine characters, and ten bits of a version. */
 void import_value_module_name(uint64_t id, char out[10]);
-
-/* The note for a stream that loses its idempotent producers. */
-extern const char import_note_producers[];
 
 /* The note for a key that loses its protection from eviction. */
 extern const char import_note_blessed[];
