@@ -68,16 +68,19 @@ def test_move_refusals(cluster: Cluster) -> None:
     assert client("LRANGE", source, 0, -1) == [b"a", b"b"]
 
 
+@pytest.mark.long
 def test_very_large_move(cluster: Cluster, shards: int) -> None:
     client = cluster.client()
     source, target = cluster.key_in(1, "large"), cluster.key_in(2, "large")
-    client.ask("RPUSH", source, *range(100_001))
+    most = 2**20 - 2
+    client.ask("RPUSH", source, *range(most))
+    client.ask("RPUSH", source, most)
     reply = client("LMOVEM", source, target, "LEFT", "RIGHT", "COUNT", 2**63 - 1, "BULK")
     if shards > 1:
-        assert "nothing was moved" in reply and client("LLEN", source) == 100_001
-        reply = client("LMOVEM", source, target, "LEFT", "RIGHT", "COUNT", 100_000, "BULK")
-    assert reply == texts(range(100_000 if shards > 1 else 100_001))
-    assert client("LLEN", target) == len(reply) == 100_001 - client("LLEN", source)
+        assert "nothing was moved" in reply and client("LLEN", source) == most + 1
+        reply = client("LMOVEM", source, target, "LEFT", "RIGHT", "COUNT", most, "BULK")
+    assert reply == texts(range(most if shards > 1 else most + 1))
+    assert client("LLEN", target) == len(reply) == most + 1 - client("LLEN", source)
     client.ask("DEL", source, target)
 
 

@@ -5,6 +5,7 @@
 #include "command/across/across.h"
 
 #include "base/assert.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
@@ -25,12 +26,12 @@ static bool is_zero(struct slice reply)
 
 /* ---- LMOVE and its relatives ---- */
 
-/* The push of a move between shards has to fit into one log entry. */
-enum { MOVED_ELEMENTS_MAX = 100000, MOVED_BYTES_MAX = 8 * 1024 * 1024 };
+/* The push of a move between shards is one command. */
+enum { MOVED_ELEMENTS_MAX = LIMIT_COMMAND_ARGUMENTS - 2 };
 
 #define MOVE_TOO_LARGE                                                                             \
-    "ERR a move between shards is limited to 100000 elements and 8 MB, and nothing was moved. "    \
-    "Use a smaller count, or give both lists the same hash tag"
+    "ERR a move between shards is limited to 1048574 elements, and nothing was moved. Use a "      \
+    "smaller count, or give both lists the same hash tag"
 
 /* A single element needs only the ends of the lists, which lending provides without a round. */
 static void look_lmove(const struct across_host *host, const struct command_context *given)
@@ -104,7 +105,7 @@ static void compute_lmove(const struct across_host *host, const struct command_c
         buf_deinit(&nothing);
     } else if (reply_is_error(length, "")) {
         host->reply(host->context, length);
-    } else if (count > MOVED_ELEMENTS_MAX || (count > 1 && elements.size > MOVED_BYTES_MAX)) {
+    } else if (count > MOVED_ELEMENTS_MAX) {
         host->reply(host->context, SLICE_LITERAL("-" MOVE_TOO_LARGE "\r\n"));
     } else {
         if (!move.has_array) {
