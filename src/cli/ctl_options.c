@@ -84,6 +84,8 @@ static const struct row {
     [CTL_OPTION_LOAD_BALANCER] = {"--load-balancer", 0, TEXT,
                                   offsetof(struct ctl_options, balancer)},
     [CTL_OPTION_CLIENTS] = {"--clients", 0, TEXT, offsetof(struct ctl_options, clients)},
+    [CTL_OPTION_REDIS_COMPAT] = {"--redis-compat", 0, TEXT,
+                                 offsetof(struct ctl_options, redis_compat)},
     [CTL_OPTION_TLS] = {"--tls", 0, NOTHING, 0},
     [CTL_OPTION_CACERT] = {"--cacert", 0, TEXT, offsetof(struct ctl_options, tls.ca_file)},
     [CTL_OPTION_CACERTDIR] = {"--cacertdir", 0, TEXT, offsetof(struct ctl_options, tls.ca_dir)},

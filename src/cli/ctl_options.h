@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/wide.h"
 #include "cli/ctl.h"
 
 enum ctl_option {
@@ -66,6 +67,7 @@ enum ctl_option {
     CTL_OPTION_ARCHIVE,
     CTL_OPTION_LOAD_BALANCER,
     CTL_OPTION_CLIENTS,
+    CTL_OPTION_REDIS_COMPAT,
     CTL_OPTION_TLS,
     CTL_OPTION_CACERT,
     CTL_OPTION_CACERTDIR,
@@ -75,9 +77,9 @@ enum ctl_option {
     CTL_OPTION_INSECURE,
     CTL_OPTIONS_COUNT
 };
-_Static_assert(CTL_OPTIONS_COUNT <= 64, "each option needs a bit");
+_Static_assert(CTL_OPTIONS_COUNT <= WIDE_BITS, "each option needs a bit");
 
-#define CTL_BIT(option) (UINT64_C(1) << (option))
+#define CTL_BIT(option) ((wide)1 << (option))
 /* What every command takes that asks a node. */
 #define CTL_OPTIONS_NODE                                                                           \
     (CTL_BIT(CTL_OPTION_HOST) | CTL_BIT(CTL_OPTION_PORT) | CTL_BIT(CTL_OPTION_PASSWORD) |          \
@@ -92,7 +94,7 @@ enum { CTL_ARGUMENTS_MAX = LIMIT_MEMBERS, CTL_LIST_BYTES = 256 };
 
 /* Strings are borrowed from the command line and the environment; NULL when not given. */
 struct ctl_options {
-    uint64_t given; /* CTL_BIT of each option that was */
+    wide given; /* CTL_BIT of each option that was */
     struct ctl_target target;
     bool is_port_named; /* by a flag or a variable */
     struct ctl_tls tls; /* of the flags or variables */
@@ -104,6 +106,7 @@ struct ctl_options {
     const char *archive;
     const char *balancer;
     const char *clients;
+    const char *redis_compat;
     const char *id;
     const char *raft;
     const char *http;
@@ -154,7 +157,7 @@ struct ctl_command {
     const char *usage;   /* its arguments, as "DIR [--from N]" */
     const char *help;    /* the manual behind the usage line */
     const char *exits;   /* what the exit status says */
-    uint64_t options;    /* CTL_BIT of each that it takes; --help need not be among them */
+    wide options;        /* CTL_BIT of each that it takes; --help need not be among them */
     int arguments_min;
     int arguments_max;
     enum ctl_exit (*run)(const struct ctl_options *options);

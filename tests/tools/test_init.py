@@ -333,3 +333,12 @@ def test_a_restore_can_be_repeated_on_machines_that_follow_the_first(build, tmp_
         nodes[0].kill()
         nodes[0].wait()
         assert "--set-aside" in restore(hosts[1]).stderr
+
+
+@only_files
+def test_the_plan_keeps_redis_compat(build, tmp_path):
+    init(build, tmp_path, "a", "--redis-compat", "7.4")
+    init(build, tmp_path, "add-shard")
+    files = [text for text in contents(tmp_path, "machines/a/**/*.conf").values() if b"cluster-secret" in text]
+    assert [b"\nredis-compat 7.4\n" in text for text in files] == [True, True]
+    assert "7.0, 7.4 or 8" in quorumctl(build, "init", "--to", tmp_path, "--redis-compat", "9").stderr

@@ -247,6 +247,9 @@ static const char *change(struct init_job *job)
     if (problem == NULL && options->clients != NULL) {
         problem = init_plan_set_clients(&job->plan, slice_of_string(options->clients));
     }
+    if (problem == NULL && options->redis_compat != NULL) {
+        problem = init_plan_set_redis_compat(&job->plan, slice_of_string(options->redis_compat));
+    }
     if (problem == NULL && options->memory != NULL) {
         problem = init_plan_set_memory(&job->plan, slice_of_string(options->memory));
     }
@@ -348,7 +351,7 @@ const struct ctl_command ctl_command_init = {
     .summary = "write the configuration, certificates and secrets of a deployment",
     .usage = "HOST... [--shards COUNT] [--zones LIST] [--memory SIZE]\n"
              "                      [--archive LOCATION] [--load-balancer LIST]\n"
-             "                      [--clients LIST] [--to DIR]\n"
+             "                      [--clients LIST] [--redis-compat VERSION] [--to DIR]\n"
              "       quorumctl init add-machine HOST... [--shard LIST] [--zones LIST]\n"
              "       quorumctl init add-shard [HOST...] [--shards COUNT] [--zones LIST]\n"
              "       quorumctl init add-standby HOST... [--shard LIST] [--zones LIST]\n"
@@ -383,6 +386,9 @@ const struct ctl_command ctl_command_init = {
             "  --clients LIST      clients that fail over by themselves, or none: sentinel\n"
             "                      (port 26379; one shard), cluster (Redis Cluster; other\n"
             "                      clients then use the ports 7379+N)\n"
+            "  --redis-compat VERSION\n"
+            "                      the results that a new cluster follows: 7.0 (default),\n"
+            "                      7.4 (also for Valkey) or 8. Later, use CONFIG SET\n"
             "  --to DIR            the deployment's directory; default: deployment\n\n"
             "Later runs change the deployment in DIR, and also take --memory, --archive,\n"
             "--load-balancer and --clients. Afterwards, install the folders again.\n\n"
@@ -406,7 +412,7 @@ const struct ctl_command ctl_command_init = {
     .options = CTL_BIT(CTL_OPTION_SHARDS) | CTL_BIT(CTL_OPTION_ZONES) | CTL_BIT(CTL_OPTION_MEMORY) |
                CTL_BIT(CTL_OPTION_ARCHIVE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |
                CTL_BIT(CTL_OPTION_NEW_SHARD) | CTL_BIT(CTL_OPTION_LOAD_BALANCER) |
-               CTL_BIT(CTL_OPTION_CLIENTS),
+               CTL_BIT(CTL_OPTION_CLIENTS) | CTL_BIT(CTL_OPTION_REDIS_COMPAT),
     .arguments_max = CTL_ARGUMENTS_MAX,
     .run = run,
 };

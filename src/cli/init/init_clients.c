@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "kv/keyspace/keyspace_limits.h"
+
 /* The load balancer always uses plain-port, so that cluster mode can be turned on behind it. */
 void init_clients_put_options(const struct init_plan *plan, uint32_t shard, struct buf *out)
 {
@@ -12,6 +14,9 @@ void init_clients_put_options(const struct init_plan *plan, uint32_t shard, stru
     }
     if (plan->has_cluster_clients) {
         buf_append_format(out, "cluster-enabled yes\n");
+    }
+    if (plan->redis_compat != REDIS_COMPAT_7_0) {
+        buf_append_format(out, "redis-compat %s\n", redis_compat_names[plan->redis_compat]);
     }
     if (plan->has_sentinel_clients) {
         buf_append_format(out, "sentinel-port %d\n", INIT_SENTINEL_PORT);

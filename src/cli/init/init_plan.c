@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "cli/ctl_settings.h"
+#include "kv/keyspace/keyspace_limits.h"
 
 #define MB (UINT64_C(1) << 20)
 
@@ -185,6 +186,17 @@ const char *init_plan_set_balancer(struct init_plan *plan, struct slice names)
                                       : "the load balancer's names may have 1023 bytes in total";
 }
 
+const char *init_plan_set_redis_compat(struct init_plan *plan, struct slice version)
+{
+    for (uint32_t i = 0; redis_compat_names[i] != NULL; i++) {
+        if (slice_is_word(version, redis_compat_names[i])) {
+            plan->redis_compat = i;
+            return NULL;
+        }
+    }
+    return "redis-compat is 7.0, 7.4 or 8";
+}
+
 const char *init_plan_set_clients(struct init_plan *plan, struct slice kinds)
 {
     plan->has_sentinel_clients = plan->has_cluster_clients = false;
@@ -342,10 +354,13 @@ static const char *take_line(const struct config_words *words, void *context)
     if (slice_is_word(items[0], "clients") && words->count == 2) {
         return init_plan_set_clients(context, items[1]);
     }
+    if (slice_is_word(items[0], "redis-compat") && words->count == 2) {
+        return init_plan_set_redis_compat(context, items[1]);
+    }
     return slice_is_word(items[0], "archive") && words->count == 2
                ? init_plan_set_archive(context, items[1])
                : "expected memory SIZE, archive LOCATION, load-balancer LIST, clients LIST, "
-                 "machine HOST [ZONE] or shard HOST...";
+                 "redis-compat VERSION, machine HOST [ZONE] or shard HOST...";
 }
 
 bool init_plan_parse(struct slice text, const char *path, struct init_plan *out)
@@ -366,6 +381,9 @@ void init_plan_write(const struct init_plan *plan, struct buf *out)
     }
     if (plan->balancer[0] != '\0') {
         buf_append_format(out, "load-balancer %s\n", plan->balancer);
+    }
+    if (plan->redis_compat != REDIS_COMPAT_7_0) {
+        buf_append_format(out, "redis-compat %s\n", redis_compat_names[plan->redis_compat]);
     }
     if (plan->has_sentinel_clients || plan->has_cluster_clients) {
         buf_append_format(out, "clients %s\n",

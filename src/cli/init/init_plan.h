@@ -7,6 +7,7 @@
  *     archive LOCATION
  *     load-balancer NAME,...
  *     clients KIND,...         sentinel, cluster
+ *     redis-compat VERSION
  *     machine HOST [ZONE]
  *     standby HOST [ZONE]      a machine whose nodes are learners
  *     shard HOST...            the first such line is shard 0
@@ -58,6 +59,7 @@ struct init_plan {
     char balancer[INIT_BALANCER_BYTES]; /* its names, separated by commas; "": none */
     bool has_sentinel_clients;
     bool has_cluster_clients;
+    uint32_t redis_compat; /* enum redis_compat */
 };
 
 static inline bool init_machine_has(const struct init_machine *machine, uint32_t shard)
@@ -87,6 +89,7 @@ void init_plan_remove(struct init_plan *plan, struct init_machine *machine);
 
 const char *init_plan_set_memory(struct init_plan *plan, struct slice size);
 const char *init_plan_set_archive(struct init_plan *plan, struct slice location);
+const char *init_plan_set_redis_compat(struct init_plan *plan, struct slice version);
 /* Both take a list with commas, or "none". */
 const char *init_plan_set_balancer(struct init_plan *plan, struct slice names);
 const char *init_plan_set_clients(struct init_plan *plan, struct slice kinds);
