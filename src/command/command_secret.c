@@ -7,6 +7,8 @@ static bool is_secret_option(struct slice name)
 {
     static const char *const names[] = {"requirepass",
                                         "masterauth",
+                                        "primaryauth",
+                                        "primaryuser",
                                         "masteruser",
                                         "tls-key-file-pass",
                                         "tls-client-key-file-pass",

@@ -24,7 +24,7 @@
 #include "server/config/config_accepted.h"
 
 /* Rows of the table at most. */
-#define CONFIG_DIRECTIVES_MAX 256
+#define CONFIG_DIRECTIVES_MAX 320
 
 /* Owned strings. An item of bind may begin with '-': listen there if this machine has it. */
 struct config_list {

@@ -3,7 +3,8 @@
  * a directive.
  *
  * A row: type, field, name, the default (Redis 7.0's), and what else the directive needs, flags
- * first. SET: CONFIG SET takes it; FILE: as in Redis, only a start does.
+ * first. SET: CONFIG SET takes it; FILE: as in Redis, only a start does. LATER: as SET, but
+ * CONFIG GET shows it only when it is named.
  */
 #ifndef QUORUM_SERVER_CONFIG_CONFIG_ACCEPTED_H
 #define QUORUM_SERVER_CONFIG_CONFIG_ACCEPTED_H
@@ -39,10 +40,11 @@
     X(LONG, active_expire_effort, "active-expire-effort", "1", SET, RANGE(1, 10)) \
     X(LONG, io_threads, "io-threads", "1", FILE, RANGE(1, 128)) \
     X(BOOLEAN, io_threads_do_reads, "io-threads-do-reads", "no", FILE) \
-    X(STRING, server_cpulist, "server_cpulist", "", FILE) \
-    X(STRING, bio_cpulist, "bio_cpulist", "", FILE) \
-    X(STRING, aof_rewrite_cpulist, "aof_rewrite_cpulist", "", FILE) \
-    X(STRING, bgsave_cpulist, "bgsave_cpulist", "", FILE) \
+    X(STRING, server_cpulist, "server_cpulist", "", FILE, .alias = "server-cpulist") \
+    X(STRING, bio_cpulist, "bio_cpulist", "", FILE, .alias = "bio-cpulist") \
+    X(STRING, aof_rewrite_cpulist, "aof_rewrite_cpulist", "", FILE, \
+      .alias = "aof-rewrite-cpulist") \
+    X(STRING, bgsave_cpulist, "bgsave_cpulist", "", FILE, .alias = "bgsave-cpulist") \
     X(BOOLEAN, always_show_logo, "always-show-logo", "no", FILE) \
     X(BOOLEAN, set_proc_title, "set-proc-title", "yes", FILE) \
     X(STRING, proc_title_template, "proc-title-template", \
@@ -78,8 +80,8 @@
     X(BOOLEAN, aof_rewrite_incremental_fsync, "aof-rewrite-incremental-fsync", "yes", SET) \
     X(BOOLEAN, aof_disable_auto_gc, "aof-disable-auto-gc", "no", SET) \
     /* Replicas of Redis. */ \
-    X(STRING, masteruser, "masteruser", "", SET | CONFIG_SECRET) \
-    X(PASSWORD, masterauth, "masterauth", "", SET | CONFIG_SECRET) \
+    X(STRING, masteruser, "masteruser", "", SET | CONFIG_SECRET, .alias = "primaryuser") \
+    X(PASSWORD, masterauth, "masterauth", "", SET | CONFIG_SECRET, .alias = "primaryauth") \
     X(BOOLEAN, replica_read_only, "replica-read-only", "yes", SET, .alias = "slave-read-only") \
     X(LONG, replica_priority, "replica-priority", "100", SET, .alias = "slave-priority", \
       RANGE(0, INT32_MAX)) \
@@ -129,6 +131,66 @@
     X(LONG, max_new_tls_connections_per_cycle, "max-new-tls-connections-per-cycle", "1", \
       SET | CONFIG_HIDDEN, RANGE(1, INT32_MAX)) \
     X(BOOLEAN, gopher_enabled, "gopher-enabled", "no", SET | CONFIG_HIDDEN) \
+    /* Of Redis 8. */ \
+    X(BOOLEAN, hide_user_data_from_log, "hide-user-data-from-log", "no", LATER) \
+    X(BYTES, replica_full_sync_buffer_limit, "replica-full-sync-buffer-limit", "0", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(LONG, cluster_compatibility_sample_ratio, "cluster-compatibility-sample-ratio", "0", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(STRING, cluster_slot_stats_enabled, "cluster-slot-stats-enabled", "no", \
+      LATER | CONFIG_SEVERAL) \
+    X(BYTES, cluster_slot_migration_handoff_max_lag_bytes, \
+      "cluster-slot-migration-handoff-max-lag-bytes", "1mb", LATER, RANGE(0, INT64_MAX)) \
+    X(LONG, cluster_slot_migration_write_pause_timeout, \
+      "cluster-slot-migration-write-pause-timeout", "10000", LATER, RANGE(0, INT64_MAX)) \
+    X(BYTES, aof_load_corrupt_tail_max_size, "aof-load-corrupt-tail-max-size", "0", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(LONG, lookahead, "lookahead", "16", LATER, RANGE(0, INT64_MAX)) \
+    X(BOOLEAN, key_memory_histograms, "key-memory-histograms", "no", LATER) \
+    X(LONG, slowlog_entry_max_argc, "slowlog-entry-max-argc", "32", LATER, RANGE(0, INT64_MAX)) \
+    X(BYTES, slowlog_entry_max_string_len, "slowlog-entry-max-string-len", "128", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(LONG, array_slice_size, "array-slice-size", "4096", LATER, RANGE(0, INT64_MAX)) \
+    X(LONG, array_sparse_kmax, "array-sparse-kmax", "10", LATER, RANGE(0, INT64_MAX)) \
+    X(LONG, array_sparse_kmin, "array-sparse-kmin", "5", LATER, RANGE(0, INT64_MAX)) \
+    /* Of Valkey 8 and 9. */ \
+    X(LONG, active_defrag_cycle_us, "active-defrag-cycle-us", "500", LATER, RANGE(0, INT64_MAX)) \
+    X(STRING, cluster_announce_client_ipv4, "cluster-announce-client-ipv4", "", LATER) \
+    X(STRING, cluster_announce_client_ipv6, "cluster-announce-client-ipv6", "", LATER) \
+    X(LONG, cluster_announce_client_port, "cluster-announce-client-port", "0", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(LONG, cluster_announce_client_tls_port, "cluster-announce-client-tls-port", "0", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(LONG, cluster_blacklist_ttl, "cluster-blacklist-ttl", "60", LATER, RANGE(0, INT64_MAX)) \
+    X(STRING, cluster_config_save_behavior, "cluster-config-save-behavior", "sync", LATER) \
+    X(LONG, cluster_manual_failover_timeout, "cluster-manual-failover-timeout", "5000", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(LONG, cluster_slot_migration_log_max_len, "cluster-slot-migration-log-max-len", "1000", \
+      LATER, RANGE(0, INT64_MAX)) \
+    X(LONG, commandlog_large_reply_max_len, "commandlog-large-reply-max-len", "128", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(LONG, commandlog_large_request_max_len, "commandlog-large-request-max-len", "128", LATER, \
+      RANGE(0, INT64_MAX)) \
+    X(SIGNED, commandlog_reply_larger_than, "commandlog-reply-larger-than", "1048576", LATER, \
+      RANGE((uint64_t)INT32_MIN, INT32_MAX)) \
+    X(SIGNED, commandlog_request_larger_than, "commandlog-request-larger-than", "1048576", LATER, \
+      RANGE((uint64_t)INT32_MIN, INT32_MAX)) \
+    X(BOOLEAN, dual_channel_replication_enabled, "dual-channel-replication-enabled", "no", LATER) \
+    X(BOOLEAN, extended_redis_compatibility, "extended-redis-compatibility", "no", LATER) \
+    X(STRING, hash_seed, "hash-seed", "", LATER) \
+    X(STRING, log_format, "log-format", "legacy", LATER) \
+    X(STRING, log_timestamp_format, "log-timestamp-format", "legacy", LATER) \
+    X(BOOLEAN, mptcp, "mptcp", "no", LATER) \
+    X(BOOLEAN, repl_mptcp, "repl-mptcp", "no", LATER) \
+    X(LONG, prefetch_batch_max_size, "prefetch-batch-max-size", "16", LATER, RANGE(0, INT64_MAX)) \
+    X(STRING, rdb_version_check, "rdb-version-check", "strict", LATER) \
+    X(STRING, rdma_bind, "rdma-bind", "", LATER) \
+    X(SIGNED, rdma_completion_vector, "rdma-completion-vector", "-1", LATER, \
+      RANGE((uint64_t)INT32_MIN, INT32_MAX)) \
+    X(LONG, rdma_rx_size, "rdma-rx-size", "1048576", LATER, RANGE(0, INT64_MAX)) \
+    X(STRING, slot_migration_max_failover_repl_bytes, "slot-migration-max-failover-repl-bytes", \
+      "0", LATER) \
+    X(LONG, tls_auto_reload_interval, "tls-auto-reload-interval", "0", LATER, RANGE(0, INT64_MAX)) \
     /* What only Redis's own tests set. */ \
     X(SIGNED, rdb_key_save_delay, "rdb-key-save-delay", "0", SET | CONFIG_HIDDEN, \
       RANGE((uint64_t)INT32_MIN, INT32_MAX)) \

@@ -5,9 +5,11 @@
  * value only the name is shown.
  */
 #include <errno.h>
+#include <glob.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/version.h"
@@ -65,6 +67,37 @@ static void fail(const struct file *file, struct slice line, struct slice reason
     }
 }
 
+#define WILDCARDS "*?["
+
+static int stops_search(const char *path, int error)
+{
+    (void)path;
+    return error != ENOENT;
+}
+
+/* Reads the matching files in the order of their names. As in Redis, there may be none. The first
+ * literal_size bytes of the pattern have no special meaning. */
+static void read_matches(const struct file *file, struct slice line, const char *pattern,
+                         size_t literal_size)
+{
+    struct buf escaped = {0};
+    for (size_t i = 0; i <= strlen(pattern); i++) {
+        buf_append(&escaped, "\\", i < literal_size && strchr(WILDCARDS "\\", pattern[i]) != NULL);
+        buf_append_byte(&escaped, (uint8_t)pattern[i]);
+    }
+    glob_t found = {0};
+    const int result = glob((const char *)buf_slice(&escaped).bytes, 0, stops_search, &found);
+    if (result != 0 && result != GLOB_NOMATCH) {
+        fail(file, line, SLICE_LITERAL("include cannot list a directory; check its permissions"));
+    }
+    for (size_t i = 0; result == 0 && i < found.gl_pathc; i++) {
+        read_path(
+            &(struct file){file->config, found.gl_pathv[i], 0, file->depth + 1, file->findings});
+    }
+    globfree(&found);
+    buf_deinit(&escaped);
+}
+
 static void read_include(const struct file *file, struct slice line, struct slice target)
 {
     if (file->depth == INCLUDE_DEPTH_MAX) {
@@ -82,6 +115,10 @@ static void read_include(const struct file *file, struct slice line, struct slic
                         target.size == 0 ? "" : (const char *)target.bytes);
     if (size <= 0 || (size_t)size >= sizeof(name)) {
         fail(file, line, SLICE_LITERAL("include needs the path of a file"));
+        return;
+    }
+    if (strpbrk(name + directory_size, WILDCARDS) != NULL && access(name, F_OK) != 0) {
+        read_matches(file, line, name, (size_t)directory_size);
         return;
     }
     struct file included = {file->config, name, 0, file->depth + 1, file->findings};
@@ -124,6 +161,15 @@ static bool apply_words(const struct file *file, const struct config_directive *
     return is_applied;
 }
 
+/* Whether a line loads a module of Redis 8 whose commands Quorum has, without options for it. */
+static bool loads_built_in_module(const struct config_words *words)
+{
+    return words->count == 2 && slice_is_word(words->items[0], "loadmodule") &&
+           (slice_ends_with(words->items[1], "/rejson.so") ||
+            slice_ends_with(words->items[1], "/redisearch.so") ||
+            slice_ends_with(words->items[1], "/redisbloom.so"));
+}
+
 static void apply_line(const struct file *file, struct slice line, const struct config_words *words)
 {
     struct slice name = words->items[0];
@@ -135,6 +181,13 @@ static void apply_line(const struct file *file, struct slice line, const struct 
         if (!config_add_user_words(file->config, words)) {
             fail(file, name, SLICE_LITERAL("only a password or a selector may contain spaces"));
         }
+        return;
+    }
+    if (loads_built_in_module(words)) {
+        buf_append_format(&file->findings->warnings, "warning: '");
+        config_append_shown(&file->findings->warnings, line);
+        buf_append_format(&file->findings->warnings,
+                          "' has no effect: these commands are built in\n");
         return;
     }
     struct buf reason = {0};

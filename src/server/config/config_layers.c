@@ -32,6 +32,7 @@ static const char *advice_about(struct slice name)
         {"rename-command",
          "commands cannot be renamed (restrict them with requirepass or ACL users)"},
         {"loadmodule", "Quorum does not support modules"},
+        {"role", "Quorum lacks ACL roles (give each user the role's rules as a selector)"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         if (slice_is_word(name, rows[i].name)) {

@@ -34,6 +34,7 @@
 /* The rows of config_accepted.h: for CONFIG SET and files, without a word in --help. */
 #define SET (CONFIG_IDLE | CONFIG_MUTABLE)
 #define FILE (CONFIG_IDLE | CONFIG_FIXED)
+#define LATER (SET | CONFIG_HIDDEN)
 #define ACCEPTED(kind, field, word, text, ...)                                                     \
     {.name = (word),                                                                               \
      .type = CONFIG_TYPE_##kind,                                                                   \
@@ -82,6 +83,12 @@ const struct config_directive config_table[] = {
          CONFIG_FIXED, WORDS("yes", "local")),
     FACT("enable-module-command", "no", "Quorum does not support modules", CONFIG_FIXED,
          WORDS("yes", "local")),
+    FACT("cluster-databases", "1", "cluster clients use only database 0",
+         CONFIG_FIXED | CONFIG_HIDDEN),
+    FACT("import-mode", "no", "use quorumctl import", CONFIG_HIDDEN),
+    FACT("rdma-port", "0", "Quorum does not support RDMA", CONFIG_FIXED | CONFIG_HIDDEN),
+    FACT("unixsocketgroup", "", "the socket belongs to the group of the node's process",
+         CONFIG_FIXED | CONFIG_HIDDEN),
 };
 const uint32_t config_table_count = sizeof(config_table) / sizeof(config_table[0]);
 _Static_assert(sizeof(config_table) / sizeof(config_table[0]) <= CONFIG_DIRECTIVES_MAX,

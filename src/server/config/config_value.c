@@ -331,6 +331,21 @@ static bool parse_percentiles(struct slice text, struct percentiles *field, stru
     return refusal == NULL || refuse(reason, refusal);
 }
 
+static bool parse_events(struct slice text, uint32_t *classes, struct buf *reason)
+{
+    if (command_events_parse_classes(text, classes)) {
+        return true;
+    }
+    buf_append_format(reason, "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.");
+    for (size_t i = 0; i < text.size; i++) {
+        if (memchr("STIV", text.bytes[i], 4) != NULL) {
+            return refuse(reason, " (Quorum lacks the classes S, T, I and V for hash fields; use "
+                                  "K or E with h, and read the hash)");
+        }
+    }
+    return false;
+}
+
 static bool check_fact(const struct config_directive *directive, struct slice text,
                        struct buf *reason)
 {
@@ -378,8 +393,7 @@ bool config_value_parse(const struct config_directive *directive, struct slice t
     case CONFIG_TYPE_OUTPUT_LIMITS:
         return parse_output_limits(text, field, reason);
     case CONFIG_TYPE_EVENTS:
-        return command_events_parse_classes(text, field) ||
-               refuse(reason, "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.");
+        return parse_events(text, field, reason);
     case CONFIG_TYPE_PERCENTILES:
         return parse_percentiles(text, field, reason);
     case CONFIG_TYPE_FACT:
