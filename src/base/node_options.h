@@ -550,10 +550,12 @@ OPTION(replica, latency_percentiles, PERCENTILES, "latency-tracking-info-percent
        .flags = CONFIG_MUTABLE)
 OPTION(replica, slowlog_threshold_us, SIGNED, "slowlog-log-slower-than", "10000", diagnostics, "US",
        "SLOWLOG records commands that run for at least this many microseconds; -1: none",
-       RANGE((uint64_t)-1, INT64_MAX), .flags = CONFIG_MUTABLE)
+       RANGE((uint64_t)-1, INT64_MAX), .flags = CONFIG_MUTABLE,
+       .alias = "commandlog-execution-slower-than")
 OPTION(replica, slowlog_entries_max, LONG, "slowlog-max-len", "128", diagnostics, "N",
        "maximum number of entries in SLOWLOG",
-       RANGE(0, 1000000), .flags = CONFIG_MUTABLE)
+       RANGE(0, 1000000), .flags = CONFIG_MUTABLE,
+       .alias = "commandlog-slow-execution-max-len")
 /* In the order of enum logger_level. */
 OPTION(server, loglevel, WORD, "loglevel", "notice", diagnostics, "LEVEL",
        "lowest severity to log: debug, verbose, notice or warning",

@@ -94,7 +94,9 @@ UNIT_TEST(manual_config, the_shipped_file_explains_every_option)
 }
 
 #define OPTIONS ".Bl -tag -width Ds\n"
-#define SLOWLOG ".It Ic slowlog\\-max\\-len Ar \"N\"\n0 to 1000000; default: 128; CONFIG SET.\n"
+#define SLOWLOG                                                                                    \
+    ".It Ic slowlog\\-max\\-len Ar \"N\"\n0 to 1000000; default: 128; CONFIG SET; "                \
+    "also called commandlog\\-slow\\-execution\\-max\\-len.\n"
 
 UNIT_TEST(manual_config, blocks_become_sections_paragraphs_and_items)
 {
@@ -110,7 +112,8 @@ UNIT_TEST(manual_config, blocks_become_sections_paragraphs_and_items)
         {"# Both. CONFIG SET.\nslowlog-log-slower-than 1\n"
          "slowlog-max-len 1\n",
          OPTIONS ".It Ic slowlog\\-log\\-slower\\-than Ar \"US\"\nfrom \\-1; default: "
-                 "10000; CONFIG SET.\n" SLOWLOG ".Pp\nBoth. \n.El\n"},
+                 "10000; CONFIG SET; also called commandlog\\-execution\\-slower\\-than.\n" SLOWLOG
+                 ".Pp\nBoth. \n.El\n"},
         {"# Idle.\nappendfsync always\n",
          ".Pp\nIdle.\n.Bd -literal -offset indent\nappendfsync always\n.Ed\n"},
         {"# slowlog-max-len 5 is an example.\n", ""},
