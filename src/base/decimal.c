@@ -7,10 +7,8 @@
 #include "base/decimal.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 
-#include "base/assert.h"
 #include "base/big_number.h"
 #include "base/min_max.h"
 #include "base/wide.h"
@@ -242,7 +240,74 @@ size_t decimal_format_double(double value, char out[NUMBER_DOUBLE_BYTES])
     return (size_t)(at - out) + before + 1 + max_u64(after, 1);
 }
 
-size_t decimal_format_as_redis(double value, char out[NUMBER_DOUBLE_BYTES])
+/* ---- Writing as Redis does ---- */
+
+static uint64_t find_shortest_without_zeros(uint64_t bits, int32_t *power)
+{
+    uint64_t digits = find_shortest(bits, power);
+    for (; digits % 10 == 0; digits /= 10) {
+        ++*power;
+    }
+    return digits;
+}
+
+static uint64_t multiply_rounded(uint64_t a, uint64_t b)
+{
+    return (uint64_t)(((wide)a * b + ((wide)1 << 63)) >> 64);
+}
+
+/* As find_shortest, by Grisu2 from Loitsch's paper "Printing floating-point numbers quickly and
+ * accurately with integers". The digits depend on the power of ten that scales the double. Redis
+ * takes every eighth from 10^-348 on, and the first of those that leaves at most 60 fraction bits.
+ */
+static uint64_t find_grisu_digits(uint64_t bits, int32_t *power)
+{
+    enum { GRID_FIRST = -348, GRID_STEP = 8, POINT_MAX = 60 };
+    int32_t exponent;
+    const uint64_t mantissa = split(bits, &exponent);
+    const int32_t shift = __builtin_clzll(mantissa);
+    exponent -= shift;
+    const int32_t estimate = (-(exponent + 64 + POINT_MAX - 63) * 1262611) >> 22;
+    int32_t tens = (estimate - GRID_FIRST) / GRID_STEP * GRID_STEP + GRID_FIRST;
+    while (-(exponent + log2_of_power(tens) + 1) > POINT_MAX) {
+        tens += GRID_STEP;
+    }
+    const int32_t point = -(exponent + log2_of_power(tens) + 1);
+    const uint64_t factor = (uint64_t)((powers[tens - POWER_MIN] + ((wide)1 << 63)) >> 64);
+    const uint64_t value = mantissa << shift;
+    const uint64_t half = (uint64_t)1 << (shift - 1);
+    const uint64_t high = multiply_rounded(value + half, factor) - 1;
+    const uint64_t low = multiply_rounded(value - (half >> (mantissa == HIDDEN_BIT)), factor) + 1;
+
+    /* Cuts the upper end of the interval after as few digits as keep it in the interval. */
+    uint64_t width = high - low;
+    uint64_t distance = high - multiply_rounded(value, factor);
+    uint64_t unit = (uint64_t)1 << point;
+    uint64_t digits = high >> point;
+    uint64_t rest = high & (unit - 1);
+    *power = -tens;
+    if (rest <= width) {
+        for (; digits >= 10 && rest + digits % 10 * unit <= width; digits /= 10, unit *= 10) {
+            rest += digits % 10 * unit;
+            ++*power;
+        }
+    } else {
+        for (; rest >= width; --*power, width *= 10, distance *= 10) {
+            digits = digits * 10 + (rest * 10 >> point);
+            rest = rest * 10 & (unit - 1);
+        }
+    }
+    /* Lowers the last digit while that brings it closer to the double. */
+    for (; rest < distance && width - rest >= unit &&
+           (rest + unit < distance || distance - rest > rest + unit - distance);
+         rest += unit) {
+        digits--;
+    }
+    return digits;
+}
+
+static size_t format_as_redis(double value, uint64_t (*find_digits)(uint64_t, int32_t *),
+                              char out[NUMBER_DOUBLE_BYTES])
 {
     if (!isfinite(value) || value == 0) {
         return number_format_double(value, out);
@@ -253,24 +318,47 @@ size_t decimal_format_as_redis(double value, char out[NUMBER_DOUBLE_BYTES])
     uint64_t bits;
     memcpy(&bits, &value, sizeof(bits));
     int32_t power;
-    uint64_t number = find_shortest(bits & INT64_MAX, &power);
-    for (; number % 10 == 0; number /= 10) {
-        power++;
+    char digits[NUMBER_INT64_BYTES];
+    const size_t count = number_format_uint64(find_digits(bits & INT64_MAX, &power), digits);
+    const int32_t point = (int32_t)count + power; /* digits before the point */
+    memset(out, '0', NUMBER_DOUBLE_BYTES);
+    char *at = out;
+    if (value < 0) {
+        *at++ = '-';
     }
-    char digits[NUMBER_INT64_BYTES] = {0};
-    const int32_t point = (int32_t)number_format_uint64(number, digits) + power;
-    const char *sign = value < 0 ? "-" : "";
-    int size;
     if (power > 7 || (power <= -7 && abs(point - 1) >= 4)) {
-        size = snprintf(out, NUMBER_DOUBLE_BYTES, "%s%c%s%.16se%+d", sign, digits[0],
-                        number < 10 ? "" : ".", digits + 1, point - 1);
+        at[0] = digits[0];
+        at[1] = '.';
+        memcpy(at + 2, digits + 1, count - 1);
+        at += count + (count > 1);
+        *at++ = 'e';
+        *at++ = point > 0 ? '+' : '-';
+        const size_t size = number_format_int64(abs(point - 1), digits);
+        memcpy(at, digits, size);
+        at += size;
     } else if (power >= 0) {
-        size = snprintf(out, NUMBER_DOUBLE_BYTES, "%s%s%.*s", sign, digits, power, "0000000");
+        memcpy(at, digits, count);
+        at += point;
     } else if (point <= 0) {
-        size = snprintf(out, NUMBER_DOUBLE_BYTES, "%s0.%.*s%s", sign, -point, "00000", digits);
+        at[1] = '.';
+        memcpy(at + 2 - point, digits, count);
+        at += 2 - power;
     } else {
-        size = snprintf(out, NUMBER_DOUBLE_BYTES, "%s%.*s.%s", sign, point, digits, digits + point);
+        memcpy(at, digits, (size_t)point);
+        at[point] = '.';
+        memcpy(at + point + 1, digits + point, (size_t)-power);
+        at += count + 1;
     }
-    ASSERT(size > 0 && size < NUMBER_DOUBLE_BYTES);
-    return (size_t)size;
+    *at = '\0';
+    return (size_t)(at - out);
+}
+
+size_t decimal_format_as_redis(double value, char out[NUMBER_DOUBLE_BYTES])
+{
+    return format_as_redis(value, find_shortest_without_zeros, out);
+}
+
+size_t decimal_format_with_redis_digits(double value, char out[NUMBER_DOUBLE_BYTES])
+{
+    return format_as_redis(value, find_grisu_digits, out);
 }

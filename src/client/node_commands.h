@@ -37,9 +37,9 @@ node_command node_slot_keys, node_slot_stats;
 node_command node_discard, node_multi, node_unwatch;
 
 /* node_client.c */
-node_command node_client_getname, node_client_help, node_client_id, node_client_no_evict,
-    node_client_no_touch, node_client_reply, node_client_routing, node_client_setinfo,
-    node_client_setname;
+node_command node_client_capa, node_client_getname, node_client_help, node_client_id,
+    node_client_no_evict, node_client_no_touch, node_client_reply, node_client_routing,
+    node_client_setinfo, node_client_setname;
 
 /* answer_index.c */
 node_command node_client_index;

@@ -56,6 +56,7 @@ struct budget {
     bool is_portable;       /* LEVEL_PORTABLE_SCRIPTS */
     bool is_calibrated;     /* LEVEL_CALIBRATED_STEPS */
     bool rounds_exactly;    /* LEVEL_EXACT_SUBNORMALS */
+    bool has_short_doubles; /* of the running script_call */
     bool is_large;          /* the script uses more memory than a processor's cache holds */
     uint8_t miss_steps;     /* of budget_touch, while is_large */
     bool is_json_measuring; /* lua_json.c */

@@ -84,10 +84,11 @@ static int compile(lua_State *lua)
 
 static int run_library(lua_State *lua)
 {
-    functions_begin(lua);
+    const struct lua_redis *redis = lua_touserdata(lua, 1);
+    functions_begin(lua, redis);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_SCRIPT);
     lua_call(lua, 0, 0);
-    functions_end(lua);
+    functions_end(lua, redis);
     return 0;
 }
 
@@ -115,7 +116,7 @@ static bool load_functions(struct script_engine *engine, struct reply *reply)
                     "took more steps or memory than it may");
         return false;
     }
-    if (lua_cpcall(lua, run_library, NULL) != 0) {
+    if (lua_cpcall(lua, run_library, &engine->redis) != 0) {
         bool is_table = lua_istable(lua, -1);
         reply_error_format(reply, "ERR Error registering functions: %s%s", is_table ? "" : "ERR ",
                            error_text(lua));
@@ -163,6 +164,7 @@ void engine_begin(struct script_engine *engine)
         engine->budget.is_calibrated = engine->level >= LEVEL_CALIBRATED_STEPS;
         engine->budget.rounds_exactly = engine->level >= LEVEL_EXACT_SUBNORMALS;
         engine->redis.is_redis_7_4 = engine->level >= LEVEL_REDIS_7_4;
+        engine->redis.has_server = engine->level >= LEVEL_VALKEY_SCRIPTS;
         prepared_clear(&engine->prepared);
     }
     budget_use(&engine->budget);

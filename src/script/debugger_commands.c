@@ -378,7 +378,9 @@ enum debugger_then debugger_obey(struct debugger *debugger, lua_State *lua,
         {"print", obey_print, 1, DEBUGGER_LISTENS},
         {"redis", obey_redis, 2, DEBUGGER_LISTENS},
         {"step", NULL, 1, DEBUGGER_STEPS},
+        {"server", obey_redis, 2, DEBUGGER_LISTENS}, /* after "step", which keeps the "s" */
         {"trace", obey_trace, 1, DEBUGGER_LISTENS},
+        {"valkey", obey_redis, 2, DEBUGGER_LISTENS},
         {"whole", obey_whole, 1, DEBUGGER_LISTENS},
     };
     if (count == 0 || words[0].size == 0) {

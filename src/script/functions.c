@@ -159,16 +159,16 @@ static int register_function(lua_State *lua)
     return 0;
 }
 
-void functions_begin(lua_State *lua)
+void functions_begin(lua_State *lua, const struct lua_redis *redis)
 {
     lua_newtable(lua);
     lua_setfield(lua, LUA_REGISTRYINDEX, FUNCTIONS);
-    world_begin_library(lua, register_function);
+    world_begin_library(lua, redis, register_function);
 }
 
-void functions_end(lua_State *lua)
+void functions_end(lua_State *lua, const struct lua_redis *redis)
 {
-    world_end_library(lua);
+    world_end_library(lua, redis);
 }
 
 /* A text field of the table on top; NULL: it has none. Borrowed as long as the table lives. */

@@ -7,6 +7,8 @@
 
 #include "base/slice.h"
 
+struct lua_redis;
+
 /* A function of a library. */
 struct script_function {
     struct slice name;
@@ -18,10 +20,10 @@ typedef void script_function_visitor(void *context, const struct script_function
 
 /* From here on the global variables are those of a library that is being loaded: little more than
  * redis.register_function. */
-void functions_begin(lua_State *lua);
+void functions_begin(lua_State *lua, const struct lua_redis *redis);
 
 /* The library's code has run: its functions will see the world that scripts see. */
-void functions_end(lua_State *lua);
+void functions_end(lua_State *lua, const struct lua_redis *redis);
 
 /* Tells of what was registered, in that order; returns how many there are. */
 uint32_t functions_visit(lua_State *lua, script_function_visitor *visit, void *context);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/decimal.h"
 #include "base/number.h"
 #include "script/budget.h"
 
@@ -76,6 +77,18 @@ size_t lua_number_format(lua_Number number, int digits, char out[LUA_NUMBER_TEXT
     budget_meter_later(lua_number_format_steps(number));
     return (size_t)snprintf(out, LUA_NUMBER_TEXT_BYTES, "%.*g", digits,
                             lua_number_normalize(number));
+}
+
+size_t lua_number_format_argument(lua_Number number, char out[LUA_NUMBER_TEXT_BYTES])
+{
+    enum { DIGITS = 17 };
+    if (!budget_current->has_short_doubles || !isfinite(number)) {
+        return lua_number_format(number, DIGITS, out);
+    }
+    const bool is_small_integer =
+        fabs(number) < WHOLE_LIMIT && number == (lua_Number)(int64_t)number;
+    budget_meter_later(is_small_integer ? STEPS_AN_INTEGER : STEPS_A_FORMAT);
+    return decimal_format_with_redis_digits(number == 0 ? 0 : number, out); /* never "-0" */
 }
 
 lua_Number lua_number_parse(const char *text, char **end)

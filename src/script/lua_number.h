@@ -44,6 +44,9 @@ enum { LUA_NUMBER_TEXT_BYTES = LUAI_MAXNUMBER2STR };
 size_t lua_number_format(lua_Number number, int digits, char out[LUA_NUMBER_TEXT_BYTES]);
 lua_Number lua_number_parse(const char *text, char **end);
 
+/* Formats a number that a script passes to a command. */
+size_t lua_number_format_argument(lua_Number number, char out[LUA_NUMBER_TEXT_BYTES]);
+
 /* The steps that the C library takes to format a number with up to 17 digits. */
 uint64_t lua_number_format_steps(lua_Number number);
 

@@ -15,8 +15,6 @@
 #include "script/lua_reply.h"
 
 enum {
-    /* Of a number given as an argument. */
-    NUMBER_DIGITS = 17,
     /* So many arguments need no memory of Lua's. */
     FEW_ARGUMENTS = 8,
     /* A command of redis.call counts as so many instructions. */
@@ -33,6 +31,7 @@ enum {
     REPLICATE_AOF = 1,
     REPLICATE_REPLICA = 2,
     REPLICATE_ALL = REPLICATE_AOF | REPLICATE_REPLICA,
+    VALKEY_VERSION = 0x080000,
 };
 
 #define NO_ARGUMENT "Please specify at least one argument for this redis lib call"
@@ -81,7 +80,7 @@ static struct slice *take_arguments(lua_State *lua, uint32_t count, struct few_a
         if (type == LUA_TNUMBER) {
             char *text = numbers + (size_t)i * LUA_NUMBER_TEXT_BYTES;
             arguments[i] =
-                slice_of(text, lua_number_format(lua_tonumber(lua, index), NUMBER_DIGITS, text));
+                slice_of(text, lua_number_format_argument(lua_tonumber(lua, index), text));
         } else if (type == LUA_TSTRING) {
             size_t size;
             const char *text = lua_tolstring(lua, index, &size);
@@ -363,4 +362,17 @@ void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach 
         lua_pushstring(lua, version_format_redis(version).text);
         lua_setfield(lua, -2, "REDIS_VERSION");
     }
+}
+
+void lua_redis_open_server(lua_State *lua, struct lua_redis *redis, const struct reach *reach)
+{
+    struct reach of_server = *reach;
+    of_server.has_all_of_redis = reach->has_all_of_server;
+    lua_redis_open(lua, redis, &of_server);
+    lua_pushliteral(lua, "valkey");
+    lua_setfield(lua, -2, "SERVER_NAME");
+    lua_pushstring(lua, version_format_redis(VALKEY_VERSION).text);
+    lua_setfield(lua, -2, "VALKEY_VERSION");
+    lua_pushinteger(lua, VALKEY_VERSION);
+    lua_setfield(lua, -2, "VALKEY_VERSION_NUM");
 }

@@ -220,7 +220,8 @@ static void write_double(struct writer *writer, lua_Number number)
 {
     budget_meter(lua_number_format_steps(number));
     if (admit(writer, VALUE_BYTES)) {
-        reply_double(writer->reply, number);
+        (budget_current->has_short_doubles ? reply_short_double : reply_double)(writer->reply,
+                                                                                number);
     }
 }
 

@@ -37,9 +37,9 @@ static bool names(struct slice text, const char *name)
 }
 
 /* Whether the table itself may be taken, and not only fields of it, as in "redis.call". */
-static bool takes_redis(struct slice text)
+static bool takes_table(struct slice text, const char *name)
 {
-    for (text = behind(text, "redis"); text.bytes != NULL; text = behind(text, "redis")) {
+    for (text = behind(text, name); text.bytes != NULL; text = behind(text, name)) {
         if (text.size < 2 || text.bytes[0] != '.' || !isalpha(text.bytes[1])) {
             return true;
         }
@@ -53,7 +53,9 @@ struct reach reach_of(struct slice text)
         names(text, "loadstring")) {
         return REACH_ALL;
     }
-    return (struct reach){.text = text, .has_all_of_redis = takes_redis(text)};
+    return (struct reach){.text = text,
+                          .has_all_of_redis = takes_table(text, "redis"),
+                          .has_all_of_server = takes_table(text, "server")};
 }
 
 bool reach_has_variable(const struct reach *reach, const char *name)

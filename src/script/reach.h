@@ -15,9 +15,11 @@ struct reach {
     struct slice text;
     bool has_all_variables;
     bool has_all_of_redis;
+    bool has_all_of_server;
 };
 
-#define REACH_ALL ((struct reach){.has_all_variables = true, .has_all_of_redis = true})
+#define REACH_ALL                                                                                  \
+    ((struct reach){.has_all_variables = true, .has_all_of_redis = true, .has_all_of_server = true})
 
 /* The text is borrowed. */
 struct reach reach_of(struct slice text);

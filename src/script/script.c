@@ -528,6 +528,7 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
                       .reply_begin = buf_size(reply->out),
                       .was_cut = reply->is_cut};
     engine_begin(engine);
+    engine->budget.has_short_doubles = call->has_short_doubles;
     engine->repeats_error = engine->lacked_memory = false;
     script_engine_forget_last(engine);
     bool is_over = true;

@@ -38,6 +38,7 @@ struct script_call {
     uint64_t steps_max; /* the same on every node */
     /* What it may take from the system, the same on every node; 0: only the fixed limits apply. */
     size_t memory_bytes_max;
+    bool has_short_doubles; /* in commands and in its reply, as from Redis 7.4 on */
 };
 
 struct script_engine *script_engine_create(void);

@@ -266,6 +266,11 @@ void world_fill(lua_State *lua, struct lua_redis *redis, const struct reach *rea
     lua_redis_open(lua, redis, reach);
     veil(lua);
     lua_setfield(lua, -2, "redis");
+    if (redis->has_server && reach_has_variable(reach, "server")) {
+        lua_redis_open_server(lua, redis, reach);
+        veil(lua);
+        lua_setfield(lua, -2, "server");
+    }
     refuse_unknown_fields(lua);
     lua_pushvalue(lua, -1);
     lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
@@ -286,25 +291,42 @@ static void show_globals(lua_State *lua)
     lua_pop(lua, 1);
 }
 
-/* Pushes the table behind the veil of redis. */
-static void push_redis(lua_State *lua)
+/* Pushes the table behind the veil of "redis" or "server". */
+static void push_table(lua_State *lua, const char *name)
 {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
-    lua_getfield(lua, -1, "redis");
+    lua_getfield(lua, -1, name);
     (void)look_behind(lua, lua_gettop(lua));
     lua_replace(lua, -3);
     lua_pop(lua, 1);
 }
 
-void world_begin_library(lua_State *lua, lua_CFunction register_function)
+/* Older feature levels do not even look, which would change a library's steps and memory. */
+static bool has_server(lua_State *lua, const struct lua_redis *redis)
 {
-    static const char *const shared[] = {"LOG_DEBUG",   "LOG_NOTICE",    "LOG_VERBOSE",
-                                         "LOG_WARNING", "REDIS_VERSION", "REDIS_VERSION_NUM",
-                                         "log"};
+    if (!redis->has_server) {
+        return false;
+    }
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
+    lua_pushliteral(lua, "server");
+    lua_rawget(lua, -2);
+    const bool is_within_reach = !lua_isnil(lua, -1);
+    lua_pop(lua, 2);
+    return is_within_reach;
+}
+
+/* Gives the table on top what a library sees of "redis" or "server" while it loads. */
+static void offer_to_library(lua_State *lua, const char *name, lua_CFunction register_function)
+{
+    enum { VALKEY_FIELDS = 3 }; /* the last ones */
+    static const char *const shared[] = {
+        "LOG_DEBUG",         "LOG_NOTICE", "LOG_VERBOSE", "LOG_WARNING",    "REDIS_VERSION",
+        "REDIS_VERSION_NUM", "log",        "SERVER_NAME", "VALKEY_VERSION", "VALKEY_VERSION_NUM"};
+    const size_t count =
+        sizeof(shared) / sizeof(shared[0]) - (strcmp(name, "redis") == 0 ? VALKEY_FIELDS : 0);
+    push_table(lua, name);
     lua_newtable(lua);
-    push_redis(lua);
-    lua_newtable(lua);
-    for (size_t i = 0; i < sizeof(shared) / sizeof(shared[0]); i++) {
+    for (size_t i = 0; i < count; i++) {
         lua_getfield(lua, -2, shared[i]);
         lua_setfield(lua, -2, shared[i]);
     }
@@ -313,7 +335,17 @@ void world_begin_library(lua_State *lua, lua_CFunction register_function)
     lua_setfield(lua, -2, "register_function");
     refuse_unknown_fields(lua);
     veil(lua);
-    lua_setfield(lua, -2, "redis");
+    lua_setfield(lua, -2, name);
+}
+
+void world_begin_library(lua_State *lua, const struct lua_redis *redis,
+                         lua_CFunction register_function)
+{
+    lua_newtable(lua);
+    offer_to_library(lua, "redis", register_function);
+    if (has_server(lua, redis)) {
+        offer_to_library(lua, "server", register_function);
+    }
     refuse_unknown_fields(lua);
     show_globals(lua);
 }
@@ -328,15 +360,23 @@ bool world_is_library(lua_State *lua)
     return !is_usual;
 }
 
-void world_end_library(lua_State *lua)
+static void hide_from_functions(lua_State *lua, const char *name)
 {
     static const char *const missing[] = {"breakpoint", "debug", "replicate_commands"};
-    push_redis(lua);
+    push_table(lua, name);
     for (size_t i = 0; i < sizeof(missing) / sizeof(missing[0]); i++) {
         lua_pushnil(lua);
         lua_setfield(lua, -2, missing[i]);
     }
     lua_pop(lua, 1);
+}
+
+void world_end_library(lua_State *lua, const struct lua_redis *redis)
+{
+    hide_from_functions(lua, "redis");
+    if (has_server(lua, redis)) {
+        hide_from_functions(lua, "server");
+    }
     lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
     show_globals(lua);
 }

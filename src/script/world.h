@@ -15,10 +15,11 @@ void world_open(lua_State *lua);
 void world_fill(lua_State *lua, struct lua_redis *redis, const struct reach *reach);
 
 /* Between the two calls the global variables are those of a library that is being loaded: redis
- * alone, with register_function and what tells of the server. Behind them they are those of its
- * functions, which are nearly those of scripts. */
-void world_begin_library(lua_State *lua, lua_CFunction register_function);
-void world_end_library(lua_State *lua);
+ * and server alone, with register_function and what tells of the server. Behind them they are those
+ * of its functions, which are nearly those of scripts. */
+void world_begin_library(lua_State *lua, const struct lua_redis *redis,
+                         lua_CFunction register_function);
+void world_end_library(lua_State *lua, const struct lua_redis *redis);
 bool world_is_library(lua_State *lua);
 
 /* Gives a global variable the value on top of the stack, and pops it. */

@@ -81,6 +81,15 @@ void reply_error(struct reply *reply, const char *text)
     buf_commit(reply->out, size + 3);
 }
 
+void reply_extend_error(struct reply *reply, const char *text)
+{
+    const struct slice written = buf_slice(reply->out);
+    ASSERT(slice_ends_with(written, "\r\n"));
+    const bool has_space = slice_ends_with(written, " \r\n");
+    buf_truncate(reply->out, written.size - 2);
+    buf_append_format(reply->out, "%s%s\r\n", has_space ? "" : " ", text);
+}
+
 void reply_error_format(struct reply *reply, const char *format, ...)
 {
     va_list arguments;
@@ -272,6 +281,13 @@ void reply_double(struct reply *reply, double value)
     }
     char text[NUMBER_DOUBLE_BYTES];
     reply_decimal(reply, slice_of(text, number_format_double(value, text)));
+}
+
+void reply_short_double(struct reply *reply, double value)
+{
+    char text[NUMBER_DOUBLE_BYTES];
+    reply->doubles_count++;
+    reply_decimal(reply, slice_of(text, decimal_format_with_redis_digits(value, text)));
 }
 
 void reply_plain_double(struct reply *reply, double value)

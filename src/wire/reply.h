@@ -44,6 +44,8 @@ void reply_ok(struct reply *reply);
 /* "-text", text with its code word first, as "ERR syntax error". CR and LF become spaces. */
 void reply_error(struct reply *reply, const char *text);
 void reply_error_format(struct reply *reply, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Appends a space and a text without CR or LF to the error that was written last. */
+void reply_extend_error(struct reply *reply, const char *text);
 
 void reply_integer(struct reply *reply, int64_t value);
 void reply_bulk(struct reply *reply, struct slice bytes);
@@ -56,9 +58,11 @@ void reply_bulk_integer(struct reply *reply, int64_t value);
 
 /* A double as Redis 7.0 prints it: RESP3 ",x", RESP2 a bulk string of the same digits. */
 void reply_double(struct reply *reply, double value);
+/* The same with the digits of Redis 7.4 and Valkey. */
+void reply_short_double(struct reply *reply, double value);
 /* The same with 17 decimals at most and no exponent, as coordinates. */
 void reply_plain_double(struct reply *reply, double value);
-/* A double with the fewest digits, as later versions of Redis print it. */
+/* A double with the fewest digits, in the forms of later versions of Redis. */
 void reply_shortest_double(struct reply *reply, double value);
 /* A double whose digits the caller has written. */
 void reply_decimal(struct reply *reply, struct slice digits);

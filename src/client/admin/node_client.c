@@ -69,6 +69,17 @@ enum execute_result node_client_setinfo(struct session *session, const struct sl
     return EXECUTE_TAKEN;
 }
 
+/* Valkey's only capability lets a replica redirect the client. A follower here serves it instead.
+ */
+enum execute_result node_client_capa(struct session *session, const struct slice *arguments,
+                                     uint32_t arguments_count)
+{
+    (void)arguments;
+    (void)arguments_count;
+    reply_ok(&session->reply);
+    return EXECUTE_TAKEN;
+}
+
 /* Sets the switch as ON or OFF says. False: it is neither, and an error is replied. */
 static bool read_switch(struct session *session, struct slice word, bool *is_on)
 {

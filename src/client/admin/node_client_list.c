@@ -11,6 +11,7 @@
 #include "client/replication/export.h"
 #include "client/transaction.h"
 #include "command/acl/acl_users.h"
+#include "command/left_out.h"
 
 enum { FLAGS_BYTES = 16 };
 
@@ -206,6 +207,7 @@ enum execute_result node_client_list(struct session *session, const struct slice
         return EXECUTE_TAKEN;
     } else if (arguments_count != 2) {
         reply_error(&session->reply, "ERR syntax error");
+        left_out_explain(arguments, arguments_count, &session->reply);
         return EXECUTE_TAKEN;
     }
     struct buf text = {0};
@@ -341,6 +343,8 @@ enum execute_result node_client_kill(struct session *session, const struct slice
         reply_error(&session->reply, "ERR syntax error");
     } else if (parse_filter(session, arguments + 2, arguments_count - 2, &filter)) {
         reply_integer(&session->reply, kill_matching(session, &filter));
+    } else {
+        left_out_explain(arguments, arguments_count, &session->reply);
     }
     return EXECUTE_TAKEN;
 }

@@ -10,6 +10,7 @@
 #include "client/node_commands.h"
 #include "client/pubsub/fanout.h"
 #include "client/stats/client_stats.h"
+#include "command/command_doubles.h"
 
 enum {
     /* What is refused again within this counts as one entry. */
@@ -161,8 +162,9 @@ void acl_log_certificate(struct session *session, struct slice user)
 
 /* ---- ACL LOG ---- */
 
-static void reply_entry(struct reply *reply, const struct acl_entry *entry, uint64_t now_ms)
+static void reply_entry(struct session *session, const struct acl_entry *entry, uint64_t now_ms)
 {
+    struct reply *reply = &session->reply;
     static const char *const contexts[] = {"toplevel", "multi", "lua"};
     reply_map(reply, 10);
     reply_bulk_string(reply, "count");
@@ -176,7 +178,8 @@ static void reply_entry(struct reply *reply, const struct acl_entry *entry, uint
     reply_bulk_string(reply, "username");
     reply_bulk(reply, slice_of(entry->user, entry->user_size));
     reply_bulk_string(reply, "age-seconds");
-    reply_double(reply, (double)(now_ms - entry->last_ms) / 1000);
+    command_reply_double(replica_keyspace(session->executor->replica), reply,
+                         (double)(now_ms - entry->last_ms) / 1000);
     reply_bulk_string(reply, "client-info");
     struct slice client = buf_slice(&entry->client);
     reply_bulk(reply, slice_of(client.bytes, client.size - 1)); /* without its line end */
@@ -210,7 +213,7 @@ enum execute_result node_acl_log(struct session *session, const struct slice *ar
     reply_array(&session->reply, count);
     struct list *link = log->entries.next;
     for (uint64_t i = 0; i < count; i++, link = link->next) {
-        reply_entry(&session->reply, LIST_MEMBER(link, struct acl_entry, link),
+        reply_entry(session, LIST_MEMBER(link, struct acl_entry, link),
                     executor_now_ms(session->executor));
     }
     return EXECUTE_TAKEN;

@@ -27,6 +27,7 @@
 #include "command/acl/acl_user.h"
 #include "command/command_modules.h"
 #include "command/command_secret.h"
+#include "command/left_out.h"
 #include "replica/members/replicas_up.h"
 #include "replica/read/currency.h"
 #include "replica/settings/command_level.h"
@@ -92,6 +93,8 @@ static void refuse_at_entry(struct session *session, const struct slice *argumen
                                                 .arguments = arguments,
                                                 .arguments_count = arguments_count,
                                                 .denied = "authentication required"});
+    } else {
+        left_out_explain(arguments, arguments_count, &session->reply);
     }
     if (slice_is_word(arguments[0], "exec")) {
         transaction_refuse_exec(session, before);

@@ -221,9 +221,9 @@ bool script_sharing_holds(struct session *session, const struct command *command
     session->is_flushing_scripts |= id == COMMAND_SCRIPT_FLUSH && forward_is_on(session);
     struct transaction *transaction = session->transaction;
     const bool is_by_digest = command_has(command, TRAIT_SCRIPT_DIGEST);
+    const bool inspects = id == COMMAND_SCRIPT_EXISTS || id == COMMAND_SCRIPT_SHOW;
     if (transaction->has_unnoted_eval && !transaction->is_aborted &&
-        (is_by_digest || id == COMMAND_SCRIPT_EXISTS ||
-         (id == COMMAND_EXEC && !transaction->has_changed))) {
+        (is_by_digest || inspects || (id == COMMAND_EXEC && !transaction->has_changed))) {
         note_queued_evals(session);
     }
     if (is_by_digest) {
@@ -232,7 +232,7 @@ bool script_sharing_holds(struct session *session, const struct command *command
             !holds && is_unshared(session, arguments, arguments_count);
         return holds;
     }
-    if (id == COMMAND_SCRIPT_EXISTS || id == COMMAND_SCRIPT_LOAD) {
+    if (inspects || id == COMMAND_SCRIPT_LOAD) {
         return load_scripts(session, command, arguments, 2, arguments_count);
     }
     if (!command_has(command, TRAIT_SCRIPT_TEXT) || !forward_is_on(session)) {

@@ -2,6 +2,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/stats/client_stats.h"
+#include "command/command_doubles.h"
 #include "command/scripting/script_store.h"
 #include "script/script.h"
 
@@ -86,7 +87,8 @@ enum execute_result node_memory_stats(struct session *session, const struct slic
     }
     for (uint32_t i = 0; i < SHARES; i++) {
         reply_bulk_string(&session->reply, shares[i].name);
-        reply_double(&session->reply, shares[i].value);
+        command_reply_double(replica_keyspace(session->executor->replica), &session->reply,
+                             shares[i].value);
     }
     return EXECUTE_TAKEN;
 }

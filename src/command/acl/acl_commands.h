@@ -54,6 +54,7 @@ struct acl_commands {
 /* Frees the memory; afterwards nothing is allowed. */
 void acl_commands_deinit(struct acl_commands *commands);
 
+#define ACL_NO_ROLES "(Quorum lacks ACL roles; give each user the role's rules as a selector)"
 #define ACL_UNKNOWN_NAME "Unknown command or category name in ACL"
 
 /* Applies "get", "config|get", "select|0" or "@read". Returns the error, or NULL. */

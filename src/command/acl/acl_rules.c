@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "command/acl/acl_names.h"
 #include "command/acl/acl_user.h"
@@ -76,6 +77,26 @@ static const char *apply_channel(struct acl_selector *selector, struct slice cha
 
 /* ---- Selectors ---- */
 
+static bool begins_with_word(struct slice text, const char *word)
+{
+    return text.size >= strlen(word) && slice_is_word(slice_of(text.bytes, strlen(word)), word);
+}
+
+/* Every user has all databases. A rule that would restrict one is refused, and never ignored. */
+static const char *apply_valkey_word(const struct acl_user *user, struct slice word)
+{
+    if (user->names_level != 0 && user->names_level < LEVEL_VALKEY_SCRIPTS) {
+        return SYNTAX;
+    }
+    if (slice_is_word(word, "resetdbs") || begins_with_word(word, "db=")) {
+        return SYNTAX " (Quorum lacks db= and resetdbs; restrict the user with key patterns)";
+    }
+    if (begins_with_word(word, "role=")) {
+        return SYNTAX " " ACL_NO_ROLES;
+    }
+    return slice_is_word(word, "alldbs") ? NULL : SYNTAX;
+}
+
 /* Returns what is wrong, or NULL. */
 static const char *apply_to_selector(const struct acl_user *user, struct acl_selector *selector,
                                      struct slice word)
@@ -105,7 +126,7 @@ static const char *apply_to_selector(const struct acl_user *user, struct acl_sel
         return acl_commands_apply(&selector->commands, behind(word, 1), word.bytes[0] == '+',
                                   user->dialect);
     } else {
-        return SYNTAX;
+        return apply_valkey_word(user, word);
     }
     return NULL;
 }

@@ -313,6 +313,10 @@ bool acl_users_read(struct acl_users *users, struct slice line, struct buf *erro
             buf_append_format(error, ", not with '%.*s'", (int)keyword.size,
                               (const char *)keyword.bytes);
         }
+        if (slice_is_word(keyword, "role") &&
+            (users->names_level == 0 || users->names_level >= LEVEL_VALKEY_SCRIPTS)) {
+            buf_append_format(error, " " ACL_NO_ROLES);
+        }
         return false;
     }
     uint32_t known = find_unsorted(users, name);

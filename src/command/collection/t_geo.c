@@ -9,6 +9,7 @@
 #include "command/collection/geo_support.h"
 #include "command/command_handlers.h"
 #include "command/former_arithmetic.h"
+#include "kv/keyspace/keyspace_limits.h"
 
 const struct geo_functions *command_geo_functions(const struct command_context *context)
 {
@@ -75,9 +76,12 @@ void command_reply_distance(struct command_context *context, double distance)
 
 void command_reply_point(struct command_context *context, struct geo_point point)
 {
+    void (*reply_coordinate)(struct reply *, double) =
+        keyspace_redis_compat(context->keyspace) >= REDIS_COMPAT_8 ? reply_short_double
+                                                                   : reply_plain_double;
     reply_array(context->reply, 2);
-    reply_plain_double(context->reply, point.longitude);
-    reply_plain_double(context->reply, point.latitude);
+    reply_coordinate(context->reply, point.longitude);
+    reply_coordinate(context->reply, point.latitude);
 }
 
 /* ---- GEOADD ---- */

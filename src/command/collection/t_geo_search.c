@@ -10,6 +10,7 @@
 #include "command/command_extent.h"
 #include "command/command_handlers.h"
 #include "command/element_texts.h"
+#include "command/left_out.h"
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_limits.h"
@@ -270,6 +271,7 @@ static bool read_options(struct command_context *context, struct search *search)
         }
         if (taken == 0) {
             command_refuse_syntax(context);
+            left_out_explain_command(context);
             return false;
         }
         argument += taken;

@@ -4,8 +4,10 @@
  */
 #include <math.h>
 
+#include "base/decimal.h"
 #include "base/mem.h"
 #include "command/collection/zset_support.h"
+#include "command/command_doubles.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/scan_options.h"
@@ -87,7 +89,7 @@ static void add_pairs(struct command_context *context, const struct add_options 
         reply_integer(context->reply,
                       options->counts_changes ? run.added + run.changed : run.added);
     } else if (run.is_done) {
-        reply_double(context->reply, run.score);
+        command_reply_double(context->keyspace, context->reply, run.score);
     } else {
         reply_null(context->reply);
     }
@@ -194,7 +196,7 @@ static void reply_score(struct command_context *context, const struct sorted_set
 {
     double score = 0;
     if (set != NULL && sorted_set_score(set, member, &score)) {
-        reply_double(context->reply, score);
+        command_reply_double(context->keyspace, context->reply, score);
     } else {
         reply_null(context->reply);
     }
@@ -291,7 +293,21 @@ static uint32_t reply_pair(struct reply *reply, const struct element *element, b
     return 2;
 }
 
+/* Redis 7.4 and Valkey still scan a large sorted set with 17 digits. */
+static uint32_t reply_short_pair(struct reply *reply, const struct element *element,
+                                 bool is_compact)
+{
+    if (!is_compact || is_kept_as_integer(element->score)) {
+        return reply_pair(reply, element, is_compact);
+    }
+    char text[NUMBER_DOUBLE_BYTES];
+    reply_bulk(reply, element->member);
+    reply_bulk(reply, slice_of(text, decimal_format_with_redis_digits(element->score, text)));
+    return 2;
+}
+
 void handle_zscan(struct command_context *context)
 {
-    scan_elements(context, VALUE_TYPE_ZSET, reply_pair);
+    scan_elements(context, VALUE_TYPE_ZSET,
+                  command_has_short_doubles(context->keyspace) ? reply_short_pair : reply_pair);
 }

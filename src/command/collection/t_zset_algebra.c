@@ -322,7 +322,7 @@ static void list(struct command_context *context, bool weighs, combine_sets *com
         sorted_walk_begin(&walk, result, 0, false);
         zset_reply_begin(context->reply, command_zset_count(result), combination.with_scores);
         for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL;) {
-            zset_reply_member(context->reply, element, combination.with_scores);
+            zset_reply_member(context, element, combination.with_scores);
         }
         container_free(combination.result);
     }

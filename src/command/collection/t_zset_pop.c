@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "command/collection/random_positions.h"
 #include "command/collection/zset_support.h"
+#include "command/command_doubles.h"
 #include "command/command_handlers.h"
 #include "command/command_wait.h"
 
@@ -25,7 +26,7 @@ static void pop_some(struct command_context *context, uint32_t argument, bool fr
             reply_array(context->reply, 2);
         }
         reply_bulk(context->reply, element.member);
-        reply_double(context->reply, element.score);
+        command_reply_double(context->keyspace, context->reply, element.score);
         sorted_set_remove_ranks(set, rank, 1);
     }
     zset_end_removal(context, &change, from_highest ? "zpopmax" : "zpopmin");
@@ -183,7 +184,7 @@ static void reply_at(struct command_context *context, const struct sorted_set *s
                      uint64_t position, bool with_scores)
 {
     struct element element;
-    zset_reply_member(context->reply, elements_at(sorted_set_container(set), position, &element),
+    zset_reply_member(context, elements_at(sorted_set_container(set), position, &element),
                       with_scores);
 }
 
@@ -196,7 +197,7 @@ static void reply_all(struct command_context *context, const struct sorted_set *
     struct sorted_walk walk;
     sorted_walk_begin(&walk, set, count - 1, true);
     for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL;) {
-        zset_reply_member(context->reply, element, with_scores);
+        zset_reply_member(context, element, with_scores);
     }
 }
 

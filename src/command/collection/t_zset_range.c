@@ -115,7 +115,7 @@ static void list_range(struct command_context *context, struct range_options *op
     struct sorted_walk walk;
     begin_walk(&walk, set, first, range->is_reverse);
     for (; number > 0; number--) {
-        zset_reply_member(context->reply, sorted_walk_next(&walk), options->with_scores);
+        zset_reply_member(context, sorted_walk_next(&walk), options->with_scores);
     }
 }
 

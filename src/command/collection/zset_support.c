@@ -1,6 +1,7 @@
 /* zset_support.c -- what the handlers of sorted sets share: see zset_support.h. */
 #include "command/collection/zset_support.h"
 
+#include "command/command_doubles.h"
 #include "command/command_events.h"
 #include "command/meter.h"
 
@@ -26,14 +27,16 @@ void zset_reply_begin(struct reply *reply, uint64_t count, bool with_scores)
     reply_array(reply, is_flat ? count * 2 : count);
 }
 
-void zset_reply_member(struct reply *reply, const struct element *element, bool with_scores)
+void zset_reply_member(const struct command_context *context, const struct element *element,
+                       bool with_scores)
 {
+    struct reply *reply = context->reply;
     if (with_scores && reply->protocol == REPLY_RESP3) {
         reply_array(reply, 2);
     }
     reply_bulk(reply, element->member);
     if (with_scores) {
-        reply_double(reply, element->score);
+        command_reply_double(context->keyspace, reply, element->score);
     }
 }
 

@@ -13,7 +13,8 @@ uint64_t command_zset_count(const struct sorted_set *set);
 
 /* Begins a reply of count members; a pair each with scores, nested in RESP3. */
 void zset_reply_begin(struct reply *reply, uint64_t count, bool with_scores);
-void zset_reply_member(struct reply *reply, const struct element *element, bool with_scores);
+void zset_reply_member(const struct command_context *context, const struct element *element,
+                       bool with_scores);
 
 /* Ends a change that removed members: tells of the event, and of the key if it went. */
 void zset_end_removal(struct command_context *context, struct keyspace_change *change,

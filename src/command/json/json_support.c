@@ -54,6 +54,15 @@ static int shown_size(size_t size)
     return (int)min_u64(size, SHOWN_BYTES_MAX);
 }
 
+/* Whether the parser has stopped at what looks like an arithmetic operator. */
+static bool stops_at_arithmetic(const struct json_path *path)
+{
+    const uint8_t *text = path->text.bytes;
+    const size_t at = path->position;
+    return at > 0 && at < path->text.size && memchr("+-*/%", text[at], 5) != NULL &&
+           (text[at - 1] == ' ' || memchr(text, '?', at) != NULL);
+}
+
 static void refuse_syntax(const struct command_context *context, const struct json_path *path)
 {
     const char *at = (const char *)path->text.bytes + path->position;
@@ -64,6 +73,11 @@ static void refuse_syntax(const struct command_context *context, const struct js
                        after, at, error_size(context, path->problem), path->problem,
                        path->detail == NULL ? "" : ", because ",
                        path->detail == NULL ? "" : path->detail);
+    if (keyspace_level(context->keyspace) >= LEVEL_VALKEY_SCRIPTS && stops_at_arithmetic(path)) {
+        reply_extend_error(
+            context->reply,
+            "(Quorum lacks arithmetic in JSONPath; compute the value in the client)");
+    }
 }
 
 bool json_read_path(struct command_context *context, struct slice text, struct json_path *out)

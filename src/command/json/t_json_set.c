@@ -5,6 +5,7 @@
 #include "command/command_support.h"
 #include "command/json/json_merge.h"
 #include "command/json/json_write.h"
+#include "command/left_out.h"
 #include "command/meter.h"
 #include "kv/json/json_pack.h"
 
@@ -207,6 +208,7 @@ static void set_or_merge(struct command_context *context, bool is_merge)
             assignment.if_present = true;
         } else if (!slice_is_word(word, "format")) {
             command_refuse_syntax(context);
+            left_out_explain_command(context);
             return;
         } else if (!read_input_format(context, ++i)) {
             return;

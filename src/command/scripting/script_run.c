@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "command/acl/acl_user.h"
+#include "command/command_doubles.h"
 #include "command/command_modules.h"
 #include "command/command_search.h"
 #include "command/command_support.h"
@@ -11,6 +12,7 @@
 #include "command/command_values.h"
 #include "command/command_wait.h"
 #include "command/debug_protocol.h"
+#include "command/left_out.h"
 #include "command/meter.h"
 #include "command/scripting/script_clock.h"
 #include "command/scripting/script_reach.h"
@@ -343,6 +345,9 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
         running->was_refused =
             strcmp(refusal, FACT_AND_WRITE) == 0 || strcmp(refusal, SEARCH_AND_WRITE) == 0;
         refuse(running, &inner, refusal);
+        if (inner.command == NULL || !command_accepts_count(inner.command, arguments_count)) {
+            left_out_explain_command(&inner);
+        }
         return false;
     }
     const char *obstacle =
@@ -470,6 +475,7 @@ static void run_script(struct running *running, struct script_call *script)
 {
     struct command_context *context = running->context;
     const struct script_host host = {running, call, may_call};
+    script->has_short_doubles = command_has_short_doubles(context->keyspace);
     script->steps_max = UNMETERED_STEPS_MAX;
     if (context->meter != NULL) {
         script->steps_max = meter_steps_left(context->meter);

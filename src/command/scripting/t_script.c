@@ -96,6 +96,16 @@ void handle_script_exists(struct command_context *context)
     }
 }
 
+void handle_script_show(struct command_context *context)
+{
+    struct slice text;
+    if (script_store_find(context->keyspace, context->arguments[2], &text)) {
+        reply_bulk(context->reply, text);
+    } else {
+        reply_error(context->reply, "NOSCRIPT No matching script.");
+    }
+}
+
 void handle_script_flush(struct command_context *context)
 {
     bool has_mode = context->arguments_count == 3;

@@ -17,6 +17,15 @@ SUBCOMMAND(CLIENT_CACHING, "client", "caching", NODE, ON_NODE(node_client_cachin
         .categories = "connection",
         .syntax = "(mode=YES|NO)",
         .summary = "Turns key tracking on or off for the next command.")
+SUBCOMMAND(CLIENT_CAPA, "client", "capa", NODE, ON_NODE(node_client_capa), -3, 0, 0, 0,
+        NOSCRIPT | ANYTIME,
+        .traits = TRAIT_ON_SENTINEL,
+        .pipeline = PIPELINE_IN_TURN,
+        .level = LEVEL_VALKEY_SCRIPTS, .since = "8.0.0", .group = "connection",
+        .complexity = "O(1)",
+        .categories = "connection",
+        .syntax = "capability...",
+        .summary = "Accepts the capabilities that a Valkey client announces. None has an effect.")
 SUBCOMMAND(CLIENT_GETNAME, "client", "getname", NODE, ON_NODE(node_client_getname), 2, 0, 0, 0,
         NOSCRIPT | ANYTIME,
         .traits = TRAIT_ON_SENTINEL,

@@ -168,4 +168,11 @@ SUBCOMMAND(SCRIPT_LOAD, "script", "load", WRITE, handle_script_load, 3, 0, 0, 0,
         .tips = "request_policy:all_nodes,response_policy:all_succeeded",
         .syntax = "script",
         .summary = "Caches a script on all nodes for EVALSHA, and returns its SHA-1.")
+SUBCOMMAND(SCRIPT_SHOW, "script", "show", READ, handle_script_show, 3, 0, 0, 0, NOSCRIPT,
+        .across = ACROSS_OWN_SHARD,
+        .level = LEVEL_VALKEY_SCRIPTS, .since = "8.0.0", .group = "scripting",
+        .complexity = "O(N), N being the script's bytes.",
+        .categories = "scripting",
+        .syntax = "sha1",
+        .summary = "Returns the text of a cached script.")
 /* clang-format on */

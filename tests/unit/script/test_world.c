@@ -11,8 +11,8 @@ static int open_all(lua_State *lua)
 {
     world_open(lua);
     world_fill(lua, lua_touserdata(lua, 1), &REACH_ALL);
-    functions_begin(lua);
-    functions_end(lua);
+    functions_begin(lua, lua_touserdata(lua, 1));
+    functions_end(lua, lua_touserdata(lua, 1));
     return 0;
 }
 

@@ -418,7 +418,8 @@ static enum result read_settings(struct slice payload, struct entry_settings *se
 UNIT_TEST(entry_settings, round_trip_and_nothing_may_be_cut_off_or_added)
 {
     struct entry_header header = {.kind = ENTRY_SETTINGS, .stamp_ms = 77, .seed = 88};
-    struct entry_settings settings = {.level = 2, .epoch_ms = -5, .json = ENTRY_JSON_NO};
+    struct entry_settings settings = {
+        .level = 2, .epoch_ms = -5, .json = ENTRY_JSON_NO, .redis_compat = 1};
     struct entry_settings read = {0};
     struct buf out = {0};
     entry_payload_put_settings(&out, &header, &settings);
@@ -431,6 +432,7 @@ UNIT_TEST(entry_settings, round_trip_and_nothing_may_be_cut_off_or_added)
     CU_ASSERT_EQUAL(read_settings(whole, &read), RESULT_OK);
     CU_ASSERT_EQUAL(read.level, 2);
     CU_ASSERT_EQUAL(read.json, ENTRY_JSON_NO);
+    CU_ASSERT_EQUAL(read.redis_compat, 1);
     CU_ASSERT_EQUAL(read.epoch_ms, -5);
     buf_append_byte(&out, 0);
     CU_ASSERT_EQUAL(read_settings(buf_slice(&out), &read), RESULT_CORRUPT);
