@@ -223,7 +223,7 @@ NAMES = "scan randomkey cluster|getkeysinslot".split()
 # All other commands. The test gives them the name of a protected key for every argument.
 KEYLESS = """
 acl|cat,deluser,dryrun,genpass,getuser,help,list,load,log,save,setuser,users,whoami
-client|caching,getname,getredir,help,id,index,info,kill,list,no-evict,no-touch,pause,reply,routing
+client|caching,capa,getname,getredir,help,id,index,info,kill,list,no-evict,no-touch,pause,reply,routing
 client|session,setinfo,setname,tracking,trackinginfo,unblock,unpause
 cluster|addslots,addslotsrange,bumpepoch,count-failure-reports,countkeysinslot,delslots
 cluster|delslotsrange,failover,flushslots,forget,help,info,keyslot,links,meet,myid,myshardid,nodes
@@ -234,7 +234,7 @@ function|delete,dump,flush,help,kill,list,load,restore,stats
 latency|doctor,graph,help,histogram,history,latest,reset
 memory|doctor,help,malloc-stats,purge,stats module|help,list,load,loadex,unload
 pubsub|channels,help,numpat,numsub,shardchannels,shardnumsub
-quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
+quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load,show
 slowlog|help,len,reset hotkeys|get,help,reset,start,stop
 ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor|del,gc,help,read
 ft.drop ft.dropindex ft.hybrid ft.info ft.profile ft.search ft.tagvals

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/level.h"
+#include "command/left_out.h"
 
 /* Those of version 0.3.0, sorted by their bytes. */
 /* clang-format off */
@@ -69,6 +70,21 @@ static const struct {
     {"sunioncard", LEVEL_SMALL_COMMANDS},
 };
 
+/* What Redis 8.12 and Valkey 9.2 have besides the commands of left_out.h. */
+static bool is_other_name(struct slice name)
+{
+    static const char *const others[] = {"@pathhash",        "ft._aliasaddifnx", "ft._aliasdelifx",
+                                         "ft._alterifnx",    "ft._createifnx",   "ft._dropifx",
+                                         "ft._dropindexifx", "ft.safeadd",       "ts.nrange",
+                                         "ts.nrevrange",     "ts.querylabels",   "ts.read"};
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+        if (slice_is_word(name, others[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int compare(const void *wanted, const void *row)
 {
     return slice_compare(*(const struct slice *)wanted, slice_of_string(*(const char *const *)row));
@@ -89,10 +105,11 @@ static uint32_t level_of(struct slice name)
         lower[i] = (uint8_t)tolower(name.bytes[i]);
     }
     const struct slice wanted = slice_of(lower, name.size);
-    return bsearch(&wanted, names, sizeof(names) / sizeof(names[0]), sizeof(names[0]), compare) !=
-                   NULL
-               ? LEVEL_ACL_NAMES
-               : 0;
+    if (bsearch(&wanted, names, sizeof(names) / sizeof(names[0]), sizeof(names[0]), compare) !=
+        NULL) {
+        return LEVEL_ACL_NAMES;
+    }
+    return is_other_name(name) || left_out_has_command(name) ? LEVEL_VALKEY_SCRIPTS : 0;
 }
 
 bool acl_names_have(struct slice name)
