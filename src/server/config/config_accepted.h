@@ -40,11 +40,10 @@
     X(LONG, active_expire_effort, "active-expire-effort", "1", SET, RANGE(1, 10)) \
     X(LONG, io_threads, "io-threads", "1", FILE, RANGE(1, 128)) \
     X(BOOLEAN, io_threads_do_reads, "io-threads-do-reads", "no", FILE) \
-    X(STRING, server_cpulist, "server_cpulist", "", FILE, .alias = "server-cpulist") \
-    X(STRING, bio_cpulist, "bio_cpulist", "", FILE, .alias = "bio-cpulist") \
-    X(STRING, aof_rewrite_cpulist, "aof_rewrite_cpulist", "", FILE, \
-      .alias = "aof-rewrite-cpulist") \
-    X(STRING, bgsave_cpulist, "bgsave_cpulist", "", FILE, .alias = "bgsave-cpulist") \
+    X(STRING, server_cpulist, "server_cpulist", "", FILE) \
+    X(STRING, bio_cpulist, "bio_cpulist", "", FILE) \
+    X(STRING, aof_rewrite_cpulist, "aof_rewrite_cpulist", "", FILE) \
+    X(STRING, bgsave_cpulist, "bgsave_cpulist", "", FILE) \
     X(BOOLEAN, always_show_logo, "always-show-logo", "no", FILE) \
     X(BOOLEAN, set_proc_title, "set-proc-title", "yes", FILE) \
     X(STRING, proc_title_template, "proc-title-template", \
@@ -132,6 +131,10 @@
       SET | CONFIG_HIDDEN, RANGE(1, INT32_MAX)) \
     X(BOOLEAN, gopher_enabled, "gopher-enabled", "no", SET | CONFIG_HIDDEN) \
     /* Of Redis 8. */ \
+    X(STRING, later_server_cpulist, "server-cpulist", "", LATER) \
+    X(STRING, later_bio_cpulist, "bio-cpulist", "", LATER) \
+    X(STRING, later_aof_rewrite_cpulist, "aof-rewrite-cpulist", "", LATER) \
+    X(STRING, later_bgsave_cpulist, "bgsave-cpulist", "", LATER) \
     X(BOOLEAN, hide_user_data_from_log, "hide-user-data-from-log", "no", LATER) \
     X(BYTES, replica_full_sync_buffer_limit, "replica-full-sync-buffer-limit", "0", LATER, \
       RANGE(0, INT64_MAX)) \
