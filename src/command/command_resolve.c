@@ -92,28 +92,10 @@ static inline const struct command *resolve(const struct command *command,
     return command;
 }
 
-/* Scripts keep the general text, because their errors are replicated behaviour. */
-static __attribute__((cold, noinline)) bool refuses_spelling(struct slice name, struct reply *reply)
-{
-    const bool is_spelling =
-        slice_is_word(name, "ft.spellcheck") || slice_is_word(name, "ft.dictadd") ||
-        slice_is_word(name, "ft.dictdel") || slice_is_word(name, "ft.dictdump");
-    if (is_spelling) {
-        reply_error_format(reply,
-                           "ERR unknown command '%.*s': Quorum lacks this search command. For "
-                           "spelling, search for %%word%%, or use FT.SUGGET with FUZZY",
-                           (int)name.size, (const char *)name.bytes);
-    }
-    return is_spelling;
-}
-
 const struct command *command_resolve(const struct slice *arguments, uint32_t arguments_count,
                                       struct reply *reply)
 {
-    const struct command *command = command_lookup(arguments[0]);
-    return command == NULL && refuses_spelling(arguments[0], reply)
-               ? NULL
-               : resolve(command, arguments, arguments_count, reply);
+    return resolve(command_lookup(arguments[0]), arguments, arguments_count, reply);
 }
 
 const struct command *command_resolve_offered(const struct keyspace *keyspace,

@@ -32,6 +32,8 @@ static const struct left_out {
     {"bless bless|clear bless|get bless|scan bless|set", NULL,
      "BLESS; use a volatile maxmemory-policy, which never evicts a key without a TTL"},
     {"bitrangeintarray", NULL, "Roaring bitmaps; use BITPOS on an ordinary bitmap"},
+    {"ft.spellcheck ft.dictadd ft.dictdel ft.dictdump", NULL,
+     "spelling; search for %word%, or use FT.SUGGET with FUZZY"},
     {"json.set", "fpha", "the option FPHA; omit it, and numbers keep 64 bits"},
     {"cms.initbydim cms.initbyprob", "cell_size", "the option CELL_SIZE; omit it"},
     /* Redis and Valkey */

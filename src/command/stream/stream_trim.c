@@ -2,8 +2,6 @@
 #include "command/stream/stream_trim.h"
 
 #include "command/later_commands.h"
-#include "command/meter.h"
-#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_limits.h"
 
 enum { REMOVED_NODES_MAX = 100, REMOVED_MAX_UNBOUNDED = 10000, REMOVED_MAX = 1000000 };
@@ -179,23 +177,4 @@ bool command_read_trim_options(struct command_context *context, bool is_add,
         }
     }
     return is_good && check(&reader);
-}
-
-uint64_t command_trim_stream(const struct command_context *context, struct stream *stream,
-                             const struct trim_options *options)
-{
-    if (!options->has_trim) {
-        return 0;
-    }
-    const struct container *container = (const void *)stream;
-    const uint64_t bytes = container_text_bytes(container);
-    uint64_t removed = stream_trim(stream, &options->trim);
-    keyspace_release_parts(context->keyspace, bytes - container_text_bytes(container));
-    /* Nodes that are pending are passed over; the groups are asked about those that are not. */
-    bool asks_groups = options->trim.references != STREAM_REFERENCES_STAY;
-    command_charge(context,
-                   removed + (asks_groups ? stream_nodes_count(stream) / 4 +
-                                                stream_groups_count(stream) * METER_LOOKUP_STEPS
-                                          : 0));
-    return removed;
 }

@@ -23,8 +23,4 @@ struct trim_options {
 MUST_CHECK bool command_read_trim_options(struct command_context *context, bool is_add,
                                           struct trim_options *out);
 
-/* Trims a stream that is being changed; returns how many entries went. */
-uint64_t command_trim_stream(const struct command_context *context, struct stream *stream,
-                             const struct trim_options *options);
-
 #endif

@@ -5,7 +5,9 @@
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/later_commands.h"
+#include "command/meter.h"
 #include "command/stream/stream_idmp.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_limits.h"
 
 /* ---- Adding ---- */
@@ -39,6 +41,26 @@ static bool choose_id(struct command_context *context, const struct trim_options
         return false;
     }
     return true;
+}
+
+/* Trims a stream that is being changed, and returns how many entries it has removed. */
+static uint64_t trim_stream(const struct command_context *context, struct stream *stream,
+                            const struct trim_options *options)
+{
+    if (!options->has_trim) {
+        return 0;
+    }
+    const struct container *container = (const void *)stream;
+    const uint64_t bytes = container_text_bytes(container);
+    uint64_t removed = stream_trim(stream, &options->trim);
+    keyspace_release_parts(context->keyspace, bytes - container_text_bytes(container));
+    /* Nodes that are pending are passed over; the groups are asked about those that are not. */
+    bool asks_groups = options->trim.references != STREAM_REFERENCES_STAY;
+    command_charge(context,
+                   removed + (asks_groups ? stream_nodes_count(stream) / 4 +
+                                                stream_groups_count(stream) * METER_LOOKUP_STEPS
+                                          : 0));
+    return removed;
 }
 
 void handle_xadd(struct command_context *context)
@@ -79,7 +101,7 @@ void handle_xadd(struct command_context *context)
                   keyspace_limits(context->keyspace));
     asked.receipt.id = id;
     command_keep_receipt(context, stream, options.producer != 0 ? &asked.receipt : NULL);
-    uint64_t removed = command_trim_stream(context, stream, &options);
+    uint64_t removed = trim_stream(context, stream, &options);
     (void)keyspace_change_end(&change);
     command_reply_stream_id(context->reply, id);
     command_notify(context, NOTIFY_STREAM, "xadd", context->arguments[1]);
@@ -194,7 +216,7 @@ void handle_xtrim(struct command_context *context)
     }
     struct keyspace_change change;
     struct stream *stream = command_change_stream(context, 1, &change);
-    uint64_t removed = command_trim_stream(context, stream, &options);
+    uint64_t removed = trim_stream(context, stream, &options);
     (void)keyspace_change_end(&change);
     if (removed > 0) {
         command_notify(context, NOTIFY_STREAM, "xtrim", context->arguments[1]);
