@@ -281,7 +281,7 @@ test-backlog: $(BUILD)/quorum
 $(BUILD)/go-redis.test: redis-tests/go_redis/go.sum
 	cd $(<D) && CGO_ENABLED=0 go test -c -vet=off -o $(abspath $@) github.com/redis/go-redis/v9
 .PHONY: test-go-redis
-# Run go-redis's specs for JSON, search and sketches through a follower; needs Go: SHARDS=3
+# Run go-redis's specs through a follower; needs Go: SHARDS=3
 test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test
 	redis-tests/go_redis/run.py $(BUILD) $(BUILD)/go-redis.test --target=$(call by_shards,shards,follower)
 $(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cli))

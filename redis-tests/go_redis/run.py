@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""run.py -- go-redis's own specs for JSON, search and the sketches, against real nodes.
+"""run.py -- go-redis's own specs for commands, JSON, search and the sketches, against real nodes.
 
     redis-tests/go_redis/run.py BUILD PROGRAM [--target follower|shards|one] [--labels EXPRESSION]
 
@@ -9,6 +9,7 @@ go-redis's other tests use fixed ports. So only the selected specs run, in a net
 import argparse
 import collections
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -18,18 +19,32 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
 from lib.cluster import Cluster, Node, environment  # noqa: E402
 from lib.own_network import enter_own_network  # noqa: E402
 
-# The version of Redis for the specs with these labels. The suite skips the specs of later versions, and gives the reason.
-VERSIONS = {"!fthybrid": "7.4", "fthybrid": "8.6"}
+FILES = "/(commands|bitmap_commands|hotkeys_commands|json|probabilistic|search.*)_test.go$"
+# Each run has a value of redis-compat, a version of Redis, and labels. The suite skips the specs of later versions.
+RUNS = [("7.0", "7.4", "(json || search || probabilistic) && !fthybrid"), ("7.0", "8.6", "fthybrid"), ("8", "8.12", "")]
 LEFT_OUT = {  # the features that Quorum refuses by name, and the specs that use them
     "FT.SPELLCHECK": ["should FTSpellCheck", "should spellcheck using builder", "should handle FTSpellCheck with RESP3"],
     "FT.DICTADD": ["should FTDict opreations", "should manage dictionary using DictBuilder"],
     "GEOSHAPE": ["should FTCreate GeoShape", "should test geoshapes query intersects and disjoint",
                  "should test geoshapes query contains and within"],
+    "expiring set members": ["member expiration .*"],
+    "FPHA": ["should JSONSetWithArgs with FPHA.*"],
+    "CELL_SIZE": ["should report CMSInfo cell size", "should CMSInitBy(Dim|Prob)CellSize"],
+    "compressed HNSW": ["should FTCreate VECTOR with HNSW compression and read it back from FTInfo",
+                        "should read HNSW compression back from FTInfo with RESP3"],
+    "REPLICAOF": ["should SlaveOf", "should ReplicaOf"],
+    "MODULE LOADEX": ["should fail module loadex"],
 }
 EXCLUDED = {name: f"it needs {feature}, which is left out" for feature, names in LEFT_OUT.items() for name in names}
 EXCLUDED |= {
     "should FTSynUpdate": "it expects that a synonym misses an earlier document, but queries expand synonyms",
     "should FTSynDump": "it expects the order of RediSearch's hash table, but Quorum sorts the words",
+    "should Wait(AOF| with a sub-millisecond timeout)?": "it expects a server without replicas or an append-only file",
+    "should ConfigRewrite": "the test's nodes have no configuration file",
+    "should Config(Get|Set|Get with) Modules": "it needs tuning options of Redis's modules, such as search-timeout",
+    "should Info(Map)? Modules": "it needs the INFO sections of Redis's search module",
+    "should stop processing and return an error when a timeout occurs": "it needs the option search-workers",
+    "returns the command argument count": "SLOWLOG GET keeps the six fields that released clients expect",
 }
 TARGETS = {"follower": (1, 3), "shards": (3, 1), "one": (1, 1)}  # shards, and nodes in each
 
@@ -41,7 +56,7 @@ def run_specs(program: Path, node: Node, labels: str, version: str) -> list[dict
     endpoints.write_text(json.dumps({"quorum": {"endpoints": [f"redis://127.0.0.1:{node.plain}"]}}))
     report.unlink(missing_ok=True)
     done = subprocess.run(
-        [program, "-test.run=^TestGinkgoSuite$", f"-ginkgo.label-filter={labels}",
+        [program, "-test.run=^TestGinkgoSuite$", f"-ginkgo.label-filter={labels}", f"-ginkgo.focus-file={FILES}",
          *(f"-ginkgo.skip={name}$" for name in EXCLUDED),
          f"-ginkgo.json-report={report}", "-ginkgo.no-color", "-ginkgo.timeout=10m"],
         env=environment(RE_CLUSTER="true", RE_DB_NAME="quorum", REDIS_VERSION=version,
@@ -51,8 +66,10 @@ def run_specs(program: Path, node: Node, labels: str, version: str) -> list[dict
         sys.exit(f"the suite wrote no report:\n{done.stdout}{done.stderr}")
     specs = json.loads(report.read_text())[0]["SpecReports"]
     for spec in specs:
-        if version == VERSIONS["!fthybrid"] and (reason := EXCLUDED.get(spec["LeafNodeText"])):
-            spec["Failure"] = {"Message": reason, "Location": spec["LeafNodeLocation"]}
+        name = " ".join([*(spec["ContainerHierarchyTexts"] or []), spec["LeafNodeText"]])
+        for pattern, reason in EXCLUDED.items():
+            if version == RUNS[-1][1] and re.search(f"{pattern}$", name) and re.search(FILES, spec["LeafNodeLocation"]["FileName"]):
+                spec["Failure"] = {"Message": reason, "Location": spec["LeafNodeLocation"]}
     # A spec that the labels leave out is skipped without a message.
     return [spec for spec in specs
             if "Failure" in spec or (spec["LeafNodeType"] == "It" and spec["State"] != "skipped")]
@@ -78,15 +95,19 @@ def main() -> int:
     parser.add_argument("build")
     parser.add_argument("program", type=Path)
     parser.add_argument("--target", choices=TARGETS, default="follower")
-    parser.add_argument("--labels", default="json || search || probabilistic", help="such as 'bloom || cms'")
+    parser.add_argument("--labels", default="", help="such as 'bloom || cms'")
     options = parser.parse_args()
     enter_own_network()
     shards, nodes = TARGETS[options.target]
     with Cluster(options.build, shards, nodes, first_leads=nodes > 1) as cluster:
         node = cluster.nodes[-1]
         assert nodes == 1 or node is not cluster.leader()
-        specs = [spec for labels, version in VERSIONS.items()
-                 for spec in run_specs(options.program.resolve(), node, f"({options.labels}) && {labels}", version)]
+        node.ask("CONFIG", "SET", "plain-port", 6379)  # Some specs ignore the endpoint.
+        specs = []
+        for compat, version, labels in RUNS:
+            node.ask("CONFIG", "SET", "redis-compat", compat)
+            expression = " && ".join(f"({part})" for part in (options.labels, labels) if part)
+            specs += run_specs(options.program.resolve(), node, expression, version)
         assert all(node.is_running() for node in cluster.nodes), "a node has exited"
     return summarize(specs)
 
