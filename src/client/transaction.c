@@ -468,14 +468,3 @@ bool transaction_watch(struct session *session, uint32_t database, const struct 
     transaction->watches_count += arguments_count - 1;
     return true;
 }
-
-bool transaction_searches(const struct session *session, const struct command *command)
-{
-    return command->id == COMMAND_EXEC && session->transaction->has_searches;
-}
-
-bool transaction_only_reads(const struct session *session, const struct command *command)
-{
-    return command->id == COMMAND_EXEC ? !session->transaction->may_write
-                                       : command->class == COMMAND_CLASS_READ;
-}

@@ -133,9 +133,18 @@ bool transaction_watch(struct session *session, uint32_t database, const struct 
                        uint32_t arguments_count);
 
 /* Whether a command is an EXEC whose transaction has a search query. */
-bool transaction_searches(const struct session *session, const struct command *command);
+static inline bool transaction_searches(const struct transaction *transaction,
+                                        const struct command *command)
+{
+    return command->id == COMMAND_EXEC && transaction->has_searches;
+}
 
 /* Whether a data command, or each command that EXEC would run, only reads. */
-bool transaction_only_reads(const struct session *session, const struct command *command);
+static inline bool transaction_only_reads(const struct transaction *transaction,
+                                          const struct command *command)
+{
+    return command->id == COMMAND_EXEC ? !transaction->may_write
+                                       : command->class == COMMAND_CLASS_READ;
+}
 
 #endif

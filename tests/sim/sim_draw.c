@@ -251,6 +251,18 @@ static const char *const later_templates[] = {
     "XREADGROUP GROUP g$c $m COUNT 3 CLAIM 20 STREAMS $q >",
     "XREADGROUP GROUP g$c $m BLOCK 200 CLAIM 50 STREAMS $q $q > >",
     "XACKDEL $q g$c DELREF IDS 1 $j",
+    "CONFIG SET hash-max-listpack-entries $i zset-max-listpack-entries $i",
+    "CONFIG SET set-max-intset-entries $i stream-node-max-entries $i",
+    /* Users who may do nearly everything, and clients who become one of them. */
+    "ACL SETUSER u$c on nopass ~* &* +@all -zadd -set",
+    "ACL SETUSER u$c on nopass +@all -hset -incr resetkeys ~*",
+    "ACL DELUSER u$c",
+    "AUTH u$c $v",
+    "AUTH u$c $v",
+};
+
+/* The commands and options that need feature level 7. */
+static const char *const newest_templates[] = {
     "XNACK $q g$c FAIL IDS 1 $j FORCE",
     "XNACK $q g$c SILENT IDS 2 $j $j",
     "XADD $q IDMP $m $i * f v",
@@ -263,17 +275,9 @@ static const char *const later_templates[] = {
     "BLMOVEM $l $l RIGHT RIGHT 0.3 EXACTLY $c BULK",
     "SUNIONCARD 2 $s $s",
     "ZUNIONSTORE $z 2 $z $s AGGREGATE COUNT",
-    "CONFIG SET hash-max-listpack-entries $i zset-max-listpack-entries $i",
-    "CONFIG SET set-max-intset-entries $i stream-node-max-entries $i",
-    /* Users who may do nearly everything, and clients who become one of them. */
-    "ACL SETUSER u$c on nopass ~* &* +@all -zadd -set",
-    "ACL SETUSER u$c on nopass +@all -hset -incr resetkeys ~*",
-    "ACL DELUSER u$c",
-    "AUTH u$c $v",
-    "AUTH u$c $v",
 };
 
-/* Likewise for JSON, filters and sketches. */
+/* The commands of JSON, filters and sketches. */
 enum { MODULE_ONE_IN = 6, JSON_ONE_IN = 3 };
 static const char *const sketch_templates[] = {
     "BF.MADD $B ($m)",
@@ -475,7 +479,7 @@ static const char *draw_template(const struct sim_draw *draw, const char *const 
     return template;
 }
 
-void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
+void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge, bool knows_newest,
                       struct sim_drawn *out)
 {
     buf_clear(&out->text);
@@ -487,6 +491,9 @@ void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
         sim_draw_words(draw, rare_templates[below(draw, count)], out);
     } else if (knowledge >= SIM_KNOWS_SKETCHES && below(draw, MODULE_ONE_IN) == 0) {
         draw_of_module(draw, knowledge == SIM_KNOWS_JSON && below(draw, JSON_ONE_IN) == 0, out);
+    } else if (knows_newest && below(draw, LATER_ONE_IN) == 0) {
+        size_t count = sizeof(newest_templates) / sizeof(newest_templates[0]);
+        sim_draw_words(draw, draw_template(draw, newest_templates, count), out);
     } else if (knowledge >= SIM_KNOWS_LATER && below(draw, LATER_ONE_IN) == 0) {
         size_t count = sizeof(later_templates) / sizeof(later_templates[0]);
         count -= draw->tag == NULL ? 0 : LATER_WITHOUT_KEYS;

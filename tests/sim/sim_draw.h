@@ -46,7 +46,7 @@ uint32_t sim_drawn_slices(const struct sim_drawn *drawn, struct slice *out);
 
 /* Draws a command that has a reply and a meaning of its own, in a transaction or not. It is one
  * that the cluster knows. */
-void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
+void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge, bool knows_newest,
                       struct sim_drawn *out);
 
 /* Appends the words of a template (sim_draw.c) to the command. */

@@ -119,7 +119,10 @@ static enum sim_knowledge find_knowledge(const struct sim_line *line)
 static void send_command(struct sim_typed *typed)
 {
     static struct slice arguments[SIM_DRAWN_MAX];
-    sim_draw_command(typed->draw, find_knowledge(&typed->line), &typed->drawn);
+    const bool knows_newest =
+        !typed->line.sim->has_old_shards &&
+        keyspace_level(typed->line.client.node->replica->keyspace) >= LEVEL_SMALL_COMMANDS;
+    sim_draw_command(typed->draw, find_knowledge(&typed->line), knows_newest, &typed->drawn);
     uint32_t count = sim_drawn_slices(&typed->drawn, arguments);
     sim_line_send(&typed->line, NO_ECHO, arguments, count);
 }

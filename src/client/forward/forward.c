@@ -88,7 +88,7 @@ bool forward_takes(const struct session *session, const struct command *command,
     if (command->across == ACROSS_FIRST_SHARD) { /* also for a cluster client */
         return definitions_are_shared(session->executor->replica) || forward_is_on(session);
     }
-    if (command_is_query(command) || transaction_searches(session, command)) {
+    if (command_is_query(command) || transaction_searches(session->transaction, command)) {
         return forward_searches(session);
     }
     if (command_uses_cursor(command)) {
@@ -226,8 +226,9 @@ void forward_push(struct session *session, const struct admitted *given,
                                 .waiter = *waiter,
                                 .number = is_numbered ? session->numbering->next : 0,
                                 .is_no_touch = session->is_no_touch,
-                                .has_searches = transaction_searches(session, command)};
-    item.only_reads = transaction_only_reads(session, command);
+                                .has_searches =
+                                    transaction_searches(session->transaction, command)};
+    item.only_reads = transaction_only_reads(session->transaction, command);
     /* On lent values, it runs with this node's copy of the script. */
     item.has_escaped = session->forwarding->has_unshared_script &&
                        shard_identity_heard_at_level_5(session->executor->replica);

@@ -83,7 +83,8 @@ static bool admit_data(struct session *session, const struct admitted *admitted,
     }
     /* The shards that get calls check their own memory and disks. This node may be in one of them,
      * and then applies the write too. */
-    return command->class == COMMAND_CLASS_NODE || transaction_only_reads(session, command) ||
+    return command->class == COMMAND_CLASS_NODE ||
+           transaction_only_reads(session->transaction, command) ||
            cold_writes_admit(session, admitted, result);
 }
 

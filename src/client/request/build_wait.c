@@ -33,7 +33,7 @@ static bool awaits_build(const struct session *session)
 
 bool build_wait_holds(struct session *session, const struct command *command)
 {
-    if (!transaction_searches(session, command)) {
+    if (!transaction_searches(session->transaction, command)) {
         return false;
     }
     const struct replica *replica = session->executor->replica;

@@ -1,4 +1,6 @@
 /* search_codec.c -- reads the definitions of indexes: see search_codec.h. */
+#include "command/rdb/search_codec.h"
+
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/sort.h"
