@@ -256,10 +256,10 @@ static uint64_t multiply_rounded(uint64_t a, uint64_t b)
     return (uint64_t)(((wide)a * b + ((wide)1 << 63)) >> 64);
 }
 
-/* As find_shortest, by Grisu2 from Loitsch's paper "Printing floating-point numbers quickly and
- * accurately with integers". The digits depend on the power of ten that scales the double. Redis
- * takes every eighth from 10^-348 on, and the first of those that leaves at most 60 fraction bits.
- */
+/* Returns digits and a power as find_shortest does, but uses Grisu2 from Loitsch's paper "Printing
+ * floating-point numbers quickly and accurately with integers". The digits depend on the power of
+ * ten that scales the double. Redis has a table of every eighth power from 10^-348 on, and uses the
+ * first one that leaves at most 60 fraction bits. */
 static uint64_t find_grisu_digits(uint64_t bits, int32_t *power)
 {
     enum { GRID_FIRST = -348, GRID_STEP = 8, POINT_MAX = 60 };

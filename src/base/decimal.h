@@ -23,9 +23,10 @@ size_t decimal_format_double(double value, char out[NUMBER_DOUBLE_BYTES]);
  * digits, in the forms 3, -0, 0.00001, 1e-7, 1.5e+30, inf and nan. */
 size_t decimal_format_as_redis(double value, char out[NUMBER_DOUBLE_BYTES]);
 
-/* The same with exactly the digits of Redis and Valkey. They read back as the same double, but for
- * a few doubles they are not the fewest or the nearest: 1e23 is 99999999999999990000000. Scripts
- * make keys and fields of such texts, and must find those that Redis has written. */
+/* Formats a double as decimal_format_as_redis does, but with exactly the digits of Redis and
+ * Valkey. These read back as the same double, but for a few doubles they are not the fewest or the
+ * nearest: 1e23 is 99999999999999990000000. Scripts build keys and fields from such texts, and must
+ * find those that Redis has written. */
 size_t decimal_format_with_redis_digits(double value, char out[NUMBER_DOUBLE_BYTES]);
 
 #endif

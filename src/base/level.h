@@ -210,7 +210,7 @@ enum {
     LEVEL_LIVING_PICKS = 7,
     /* RESTORE accepts the payloads of Redis after 8.0, and those of Valkey. */
     LEVEL_NEWER_DUMPS = 7,
-    /* Scripts have Valkey's globals, such as server, and ACL rules have its neutral words. */
+    /* Scripts have Valkey's globals, such as server, and ACL rules accept its word alldbs. */
     LEVEL_VALKEY_SCRIPTS = 7,
     /* The option redis-compat. */
     LEVEL_REDIS_COMPAT = 7,

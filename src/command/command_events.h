@@ -43,7 +43,7 @@
     (NOTIFY_GENERIC | NOTIFY_STRING | NOTIFY_LIST | NOTIFY_SET | NOTIFY_HASH | NOTIFY_ZSET |       \
      NOTIFY_EXPIRED | NOTIFY_EVICTED | NOTIFY_STREAM | NOTIFY_MODULE)
 
-/* The classes of changes to keys, which includes those that A leaves out. */
+/* All classes of changes to keys, including those that the letter A leaves out. */
 #define NOTIFY_WRITES (NOTIFY_ALL | NOTIFY_NEW | NOTIFY_OVERWRITTEN | NOTIFY_TYPE_CHANGED)
 
 /* Reads the letters of notify-keyspace-events; false, with *out untouched, for another one. */
@@ -84,12 +84,13 @@ struct overwrite {
     struct slice key;
 };
 
-/* Call it before the key gets a value of this type. */
+/* Finds which of these events are due. Call it before the key gets a value of this type. */
 struct overwrite command_find_overwrite(const struct command_context *context, uint32_t database,
                                         struct slice key, enum value_type type);
 void command_notify_overwrite(struct command_context *context, const struct overwrite *overwrite);
 
-/* Calls both, for a command that reports these events before its own. */
+/* Calls command_find_overwrite and command_notify_overwrite, for a command that reports these
+ * events before its own event. */
 void command_announce_overwrite(struct command_context *context, struct slice key,
                                 enum value_type type);
 

@@ -23,7 +23,8 @@ command_refuse_unknown(const struct slice *arguments, uint32_t arguments_count, 
 {
     const struct slice name = shown(arguments[0], SHOWN_BYTES_MAX);
     const struct command *known = command_lookup(arguments[0]);
-    /* Scripts see this text, so a later command needs the one that earlier versions give. */
+    /* Scripts see this text, so a command that was added later must get the same text as in earlier
+     * versions. */
     if (name.size > 3 && slice_is_word(slice_of(name.bytes, 3), "ft.") &&
         (known == NULL || known->level >= LEVEL_LATER_SEARCH)) {
         reply_error_format(reply,

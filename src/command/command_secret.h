@@ -17,7 +17,7 @@ const struct slice *command_find_requirepass(const struct command *command,
                                              const struct slice *arguments,
                                              uint32_t arguments_count);
 
-/* Whether it is AUTH, or HELLO with AUTH. */
+/* Whether the command is AUTH, or HELLO with AUTH. */
 bool command_logs_in(const struct command *command, const struct slice *arguments, uint32_t count);
 
 #endif

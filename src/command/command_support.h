@@ -124,8 +124,8 @@ void command_expire(struct command_context *context, struct slice key, int64_t e
 void command_store(struct command_context *context, uint32_t argument, const struct value *value,
                    int64_t expiry_ms);
 
-/* Gives a computed list, set or sorted set to the argument's key, or deletes that key if the result
- * is empty. Reports the event, and replies with the number of elements. */
+/* Stores a computed list, set or sorted set at the argument's key, or deletes that key if the
+ * result is empty. Reports the event, and replies with the number of elements. */
 void command_store_result(struct command_context *context, uint32_t argument,
                           struct container *result, const char *event);
 

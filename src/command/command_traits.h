@@ -110,7 +110,7 @@ enum needs {
 #define TRAIT_POPS (UINT64_C(1) << 13)
 /* It pushes or pops at the head. */
 #define TRAIT_AT_HEAD (UINT64_C(1) << 14)
-/* It may change a stream's consumer groups without changing its entries. */
+/* It may change a stream's consumer groups or other metadata without changing its entries. */
 #define TRAIT_CHANGES_GROUPS (UINT64_C(1) << 15)
 /* It gives pending entries to another consumer. */
 #define TRAIT_CLAIMS (UINT64_C(1) << 16)
@@ -134,7 +134,7 @@ enum needs {
 #define TRAIT_SCRIPT_TEXT (UINT64_C(1) << 22)
 /* It runs a script that it names by its SHA-1. */
 #define TRAIT_SCRIPT_DIGEST (UINT64_C(1) << 23)
-/* It stores a script or a library without running a call. */
+/* It stores a script or a function library without calling it. */
 #define TRAIT_STORES_CODE (UINT64_C(1) << 24)
 /* It changes ACL users. */
 #define TRAIT_CHANGES_USERS (UINT64_C(1) << 25)
@@ -142,7 +142,7 @@ enum needs {
 #define TRAIT_FAILS_IF_REPEATED (UINT64_C(1) << 26)
 /* It changes definitions, but never removes one. */
 #define TRAIT_ONLY_ADDS (UINT64_C(1) << 27)
-/* It changes definitions, but needs no leave from shard 0. */
+/* It changes definitions, but any shard may run it without asking shard 0. */
 #define TRAIT_ON_ANY_SHARD (UINT64_C(1) << 28)
 
 /* ---- Pub/Sub ---- */
@@ -157,7 +157,7 @@ enum needs {
 #define TRAIT_BROADCAST (UINT64_C(1) << 32)
 /* Its channels belong to hash slots, as keys do. */
 #define TRAIT_SHARD_CHANNEL (UINT64_C(1) << 33)
-/* A subscriber may send it in RESP2, beside changing subscriptions. */
+/* A subscriber may send it in RESP2, although it changes no subscription. */
 #define TRAIT_WHILE_SUBSCRIBED (UINT64_C(1) << 34)
 
 /* ---- Connections ---- */
@@ -172,7 +172,7 @@ enum needs {
 #define TRAIT_ENDS_WITH_EXEC (UINT64_C(1) << 38)
 /* It waits until other members have the connection's writes. */
 #define TRAIT_AWAITS_COPIES (UINT64_C(1) << 39)
-/* It reports the state of its own connection. */
+/* Its reply includes the state of its own connection. */
 #define TRAIT_SHOWS_CLIENTS (UINT64_C(1) << 40)
 /* It sets a name or label of its connection. */
 #define TRAIT_NAMES_CLIENT (UINT64_C(1) << 41)
@@ -191,7 +191,8 @@ enum needs {
 #define TRAIT_NEEDS_STATE (UINT64_C(1) << 46)
 /* It reveals or uses data of the cluster. */
 #define TRAIT_USES_DATA (UINT64_C(1) << 47)
-/* It affects or reveals more than this node, so it needs a final login. */
+/* It affects or reveals more than this node, so at startup it waits until the node can check the
+ * login. */
 #define TRAIT_REACHES_CLUSTER (UINT64_C(1) << 48)
 /* For a plain client it concerns every shard, although it has no key. */
 #define TRAIT_SPANS_SHARDS (UINT64_C(1) << 49)

@@ -16,11 +16,12 @@ struct command_context;
 /* Whether a name such as "zmove" or "bless|set", in any case, is that of a missing command. */
 bool left_out_has_command(struct slice name);
 
-/* The last reply must be the error for these arguments. Extends it if they use what is left out.
- * Only for a request that is refused before it enters the log. */
+/* The last reply must be the error for these arguments. Appends an explanation to that error if
+ * they use a missing command or option. Call it only for a request that is refused before it enters
+ * the log. */
 void left_out_explain(const struct slice *arguments, uint32_t count, struct reply *reply);
 
-/* The same for a command that runs, if the feature level allows it. */
+/* Calls left_out_explain for a running command, from LEVEL_VALKEY_SCRIPTS on. */
 void left_out_explain_command(const struct command_context *context);
 
 #endif

@@ -7,7 +7,7 @@
 struct list_move {
     uint64_t count;     /* it moves at most this many elements */
     uint64_t count_min; /* it moves nothing if the source has fewer elements */
-    uint32_t timeout;   /* the argument of a blocking form */
+    uint32_t timeout;   /* the position of the timeout argument of a blocking form */
     bool from_head;
     bool to_head;
     bool is_reversed; /* the destination gets the elements in the opposite order of the source */

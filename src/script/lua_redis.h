@@ -23,8 +23,8 @@ struct lua_redis {
 
 /* Pushes the table, with the fields that are within reach. */
 void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach *reach);
-/* The same for Valkey's table. Only this one has Valkey's name and version, so that a script which
- * looks for them in "redis" keeps its result. */
+/* Pushes Valkey's table "server", with the fields that are within reach. Only this table has
+ * Valkey's name and version, so that a script which looks for them in "redis" keeps its result. */
 void lua_redis_open_server(lua_State *lua, struct lua_redis *redis, const struct reach *reach);
 
 #endif

@@ -301,7 +301,8 @@ static void push_table(lua_State *lua, const char *name)
     lua_pop(lua, 1);
 }
 
-/* Older feature levels do not even look, which would change a library's steps and memory. */
+/* Below LEVEL_VALKEY_SCRIPTS this skips the lookup, because a lookup would change a library's steps
+ * and memory. */
 static bool has_server(lua_State *lua, const struct lua_redis *redis)
 {
     if (!redis->has_server) {

@@ -14,9 +14,9 @@ void world_open(lua_State *lua);
  * that there is little to copy for each of its runs. The next collection frees the rest. */
 void world_fill(lua_State *lua, struct lua_redis *redis, const struct reach *reach);
 
-/* Between the two calls the global variables are those of a library that is being loaded: redis
- * and server alone, with register_function and what tells of the server. Behind them they are those
- * of its functions, which are nearly those of scripts. */
+/* Between the two calls the global variables are those of a library that is being loaded: only
+ * redis and server, with register_function, logging and the version fields. After the second call
+ * they are those of its functions, which are nearly those of scripts. */
 void world_begin_library(lua_State *lua, const struct lua_redis *redis,
                          lua_CFunction register_function);
 void world_end_library(lua_State *lua, const struct lua_redis *redis);

@@ -131,8 +131,8 @@ static const char *const compression_names[] = {
     "NO_COMPRESSION", "LVQ4", "LVQ8", "LVQ4x4", "LVQ4x8", "LeanVec4x8", "LeanVec8x8", NULL};
 enum { COMPRESSION_NONE = 0, COMPRESSION_FIRST_LEANVEC = 5, TRAINING_THRESHOLD_MIN = 1024 };
 
-/* False: the next argument is no parameter of only SVS-VAMANA, or there is an error. Those about
- * compression are checked, and have no effect. */
+/* Takes a parameter that only SVS-VAMANA has. Returns false for any other argument, or after an
+ * error. The parameters for compression are validated, but have no effect. */
 static bool take_vamana_parameter(struct search_arguments *arguments, struct vector_draft *draft)
 {
     struct vector_options *options = &draft->options;

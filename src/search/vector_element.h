@@ -55,7 +55,7 @@ static inline double vector_element_get(enum vector_element element, const uint8
     return number;
 }
 
-/* False for an integer type that does not have this number. */
+/* Returns false if the type is an integer type that cannot represent the number. */
 bool vector_element_fits(enum vector_element element, double number);
 
 /* Appends the nearest element, little-endian. The number has to fit. */

@@ -58,9 +58,9 @@ void reply_bulk_integer(struct reply *reply, int64_t value);
 
 /* A double as Redis 7.0 prints it: RESP3 ",x", RESP2 a bulk string of the same digits. */
 void reply_double(struct reply *reply, double value);
-/* The same with the digits of Redis 7.4 and Valkey. */
+/* A double with the digits of Redis 7.4 and Valkey. */
 void reply_short_double(struct reply *reply, double value);
-/* The same with 17 decimals at most and no exponent, as coordinates. */
+/* A double with at most 17 decimals and no exponent, as Redis 7.0 prints coordinates. */
 void reply_plain_double(struct reply *reply, double value);
 /* A double with the fewest digits, in the forms of later versions of Redis. */
 void reply_shortest_double(struct reply *reply, double value);

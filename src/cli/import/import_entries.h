@@ -46,8 +46,9 @@ struct import_ids {
     uint32_t capacity;
 };
 
-/* Appends the stream as a value, and returns its type: RDB_STREAM_5 if it needs that, and else
- * RDB_STREAM_3. Pending entries with an ID in omitted are left out; NULL omits none. */
+/* Appends the stream as a value, and returns its type: RDB_STREAM_5 if it has receipts or released
+ * entries, and otherwise RDB_STREAM_3. Pending entries with an ID in omitted are left out; NULL
+ * omits none. */
 uint8_t import_entries_put(struct buf *out, const struct import_entries *stream,
                            const struct import_ids *omitted);
 

@@ -273,8 +273,9 @@ static bool claim(void *context, const struct import_pending *pending)
     return true;
 }
 
-/* XIDMPRECORD refuses the receipt of a deleted entry. A replayed XADD stores it, and adds no entry
- * because its ID is not above the last one. The receipt of a higher ID is left out. */
+/* XIDMPRECORD refuses the receipt of a deleted entry. An XADD with REPLAYED stores such a receipt,
+ * and adds no entry because its ID is not above the last one. The receipt of a higher ID is left
+ * out. */
 struct receipt_sender {
     struct sender *sender;
     struct stream_id last;

@@ -210,7 +210,7 @@ static bool read_module(struct import_rdb *rdb, struct import_rdb_item *item)
         rdb->indexes_left = rdb->skips_modules ? 0 : count;
         return false;
     }
-    if (strcmp(name, "Vk-Search") == 0) { /* Its count follows a version. */
+    if (strcmp(name, "Vk-Search") == 0) { /* The count follows a version. */
         const bool has_indexes = module_get_integer(&fields) > 0 || fields.problem != NULL;
         if (has_indexes) {
             item->kind = IMPORT_RDB_INDEX;

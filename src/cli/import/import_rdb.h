@@ -56,8 +56,8 @@ struct import_rdb {
     /* What the file has said of its server so far. */
     bool is_from_valkey;    /* also in the format of Redis */
     uint32_t redis_version; /* base/redis_version.h; 0: unknown */
-    bool has_time;          /* the note ctime */
-    bool has_memory;        /* the note used-mem */
+    bool has_time;          /* the file has the auxiliary field ctime */
+    bool has_memory;        /* the file has the auxiliary field used-mem */
     uint64_t database;
     uint64_t stream_database; /* that the first change behind the file is meant for */
     struct buf text;          /* of a key, where it was packed */

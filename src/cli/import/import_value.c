@@ -98,7 +98,7 @@ static void skip_array(struct bytes_reader *reader)
     }
 }
 
-/* Skips a value that Quorum cannot store. False: the type is none of those. */
+/* Skips a value that Quorum cannot store. Returns false for any other type. */
 static bool skip_unsupported(struct bytes_reader *reader, uint32_t type)
 {
     switch (type) {

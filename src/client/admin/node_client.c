@@ -69,8 +69,8 @@ enum execute_result node_client_setinfo(struct session *session, const struct sl
     return EXECUTE_TAKEN;
 }
 
-/* Valkey's only capability lets a replica redirect the client. A follower here serves it instead.
- */
+/* Valkey's only capability lets a replica redirect the client. Quorum ignores it, because a
+ * follower serves the client itself. */
 enum execute_result node_client_capa(struct session *session, const struct slice *arguments,
                                      uint32_t arguments_count)
 {

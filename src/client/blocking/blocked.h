@@ -4,7 +4,7 @@
  * client is parked on this node, in a queue for each of its keys. When a key gets elements, the
  * first clients in its queue try again, one for each element, and at that key alone. A try is an
  * ordinary write, so each element is popped once. If another node's client was faster, the try pops
- * nothing, and the client keeps its place. A client of BLMOVEM with EXACTLY is passed over while
+ * nothing, and the client keeps its place. A client of BLMOVEM with EXACTLY is skipped while
  * the list is too short for it.
  *
  *                 blocked_complete              blocked_turn

@@ -298,7 +298,8 @@ bool blocked_let_go_first(struct session *session, const struct command_context 
     return blocked->tries > tries_before;
 }
 
-/* Whether a key may have enough elements for a client, after this many tries have taken one. */
+/* Whether a key may have enough elements for a client, after `tries` earlier attempts have taken
+ * one element each. */
 static bool may_supply(const struct blocked_place *place, uint32_t tries)
 {
     const struct command_wait *wait = &place->client->wait;

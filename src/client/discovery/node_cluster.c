@@ -369,7 +369,7 @@ static const struct answer {
     void (*reply)(const struct view *view);
     bool always_works;
     enum knowledge needs;
-    node_command *walk; /* answers instead, in several turns */
+    node_command *walk; /* replies instead, over several event-loop iterations */
 } answers[COMMAND_ID_COUNT] = {
     [COMMAND_ASKING] = {reply_nothing_to_do, .always_works = true},
     [COMMAND_CLUSTER_SAVECONFIG] = {reply_nothing_to_do, .always_works = true},

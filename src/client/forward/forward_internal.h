@@ -164,7 +164,8 @@ bool run_is_first_key_empty(struct run *run);
 
 /* ---- run_define.c ---- */
 
-/* Whether shard 0 must run a part of a transaction. So must SCRIPT LOAD, unless it is down. */
+/* Whether shard 0 must run a part of a transaction. That includes SCRIPT LOAD, unless shard 0 is
+ * down. */
 bool run_is_definition_part(const struct run *run, const struct command *part);
 
 /* The following concern the next command of a transaction. Each walk over the commands calls

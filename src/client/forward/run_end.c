@@ -46,7 +46,8 @@ static void end_item(const struct run *run, size_t at, enum request_state state,
     item->shard = SHARD_NONE;
     if (answer != NULL && run->form == RUN_DIRECT) {
         item->token = run->is_pipeline ? answer->token : run->token;
-        /* Some commands get the remainder, or those below a microsecond would add up to 0. */
+        /* The remainder is spread over the commands. Otherwise, commands that take less than a
+         * microsecond would add up to 0. */
         const uint64_t count = max_u64(share->count, 1);
         item->took_us = (answer->took_us + at % count) / count;
         item->shard = share->shard;

@@ -195,7 +195,7 @@ enum execute_result executor_execute(struct executor *executor, struct session *
     if (session->blocked != NULL || followers_are_held(session->followers)) {
         return executor_stall(session);
     }
-    /* A write that waits for a value is checked again when that value has come. */
+    /* A write that waits for a value is checked again only when that value has been loaded. */
     if (load_wait_is_parked(&session->cold.write_loads) && cold_writes_park(session)) {
         return EXECUTE_STALLED;
     }

@@ -54,7 +54,8 @@ enum cold_verdict {
 /* For the read at the head of the queue. */
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request);
 
-/* Orders the values of a command as values says, and returns that request with its outcome. */
+/* Requests the cold values that a command needs, with the settings in `values`. Returns `values`
+ * with the outcome filled in. */
 struct value_request cold_reads_want(const struct session *session, const struct request *request,
                                      const struct slice *arguments, struct value_request values);
 

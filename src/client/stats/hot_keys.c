@@ -1,4 +1,4 @@
-/* hot_keys.c -- HOTKEYS: see hot_keys.h. The fields and errors have the words of Redis. */
+/* hot_keys.c -- HOTKEYS: see hot_keys.h. The fields and errors use the wording of Redis. */
 #include "client/stats/hot_keys.h"
 
 #include "base/hash_slot.h"
@@ -20,13 +20,13 @@ enum {
     HOT_KEY_BYTES_MAX = 4096, /* a longer key is not ranked */
     HOT_SHOWN_DEFAULT = 10,
     HOT_SHOWN_MAX = 64,
-    HOT_FRACTIONS = 256, /* of a microsecond or a byte, so that several keys can share one */
+    HOT_FRACTIONS = 256, /* units per microsecond or byte, so that keys can share a cost */
 };
 
 enum hot_metric { HOT_CPU, HOT_NET, HOT_METRICS };
 
 struct hot_key {
-    struct heap_node node; /* its key is the cost plus that of the key which this one displaced */
+    struct heap_node node; /* ordered by cost plus the heap key of the key that it displaced */
     uint64_t cost;         /* in HOT_FRACTIONS */
     struct name_entry entry;
 };
@@ -86,7 +86,7 @@ static bool is_collecting(struct executor *executor)
 
 /* ---- Rankings ---- */
 
-/* Returns the count of the key that it has removed. */
+/* Removes the key with the lowest heap key from the ranking, and returns that heap key. */
 static uint64_t drop_coldest(struct hot_ranking *ranking)
 {
     struct hot_key *key = LIST_MEMBER(heap_first(&ranking->heap), struct hot_key, node);

@@ -26,14 +26,15 @@ static bool is_zero(struct slice reply)
 
 /* ---- LMOVE and its relatives ---- */
 
-/* The push of a move between shards is one command. */
+/* A move between shards pushes all elements with one command, which limits their number. */
 enum { MOVED_ELEMENTS_MAX = LIMIT_COMMAND_ARGUMENTS - 2 };
 
 #define MOVE_TOO_LARGE                                                                             \
     "ERR a move between shards is limited to 1048574 elements, and nothing was moved. Use a "      \
     "smaller count, or give both lists the same hash tag"
 
-/* A single element needs only the ends of the lists, which lending provides without a round. */
+/* A single element needs only the ends of the lists, which lending provides without a round
+ * trip. */
 static void look_lmove(const struct across_host *host, const struct command_context *given)
 {
     const struct list_move move = list_move_of(given);
@@ -53,8 +54,8 @@ static void look_lmove(const struct across_host *host, const struct command_cont
     host->look(host->context, WORDS(SLICE_LITERAL("llen"), given->arguments[2]));
 }
 
-/* elements has that many replies, in the order of the source. The push comes first, as in Redis, so
- * a list that is rotated is never empty. */
+/* `elements` holds `count` bulk replies, in the order of the source list. The push comes first, as
+ * in Redis, so a list that is rotated is never empty. */
 static void move_elements(const struct across_host *host, const struct command_context *given,
                           const struct list_move *move, struct slice elements, uint32_t count)
 {

@@ -71,7 +71,7 @@ uint32_t cluster_options_level(struct slice name, struct slice value);
 /* The feature level that a cluster-wide option needs, whatever its value; 0 for any other name. */
 uint32_t cluster_options_level_of_name(struct slice name);
 
-/* The feature level from which on all nodes know a value of maxmemory-policy. */
+/* The first feature level at which all nodes know a value of maxmemory-policy. */
 uint32_t cluster_options_level_of_policy(enum eviction_policy policy);
 
 /* Keeps a value that is known; only_new: unless the option was set before. cluster_options_follow

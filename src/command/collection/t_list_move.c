@@ -22,8 +22,8 @@ static void begin_moved(struct list_walk *walk, const struct moved_range *range,
                     is_backward);
 }
 
-/* Copies the elements in the order of their pushes, and replies with them in the order that they
- * will have. False: a budget has stopped the command. */
+/* Copies the elements in the order of their pushes, and replies with them in their order in the
+ * destination. False: a budget has stopped the command. */
 static bool copy_moved(struct command_context *context, const struct list_move *move,
                        const struct moved_range *range, struct buf *copies)
 {

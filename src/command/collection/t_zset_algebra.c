@@ -301,7 +301,7 @@ static bool run(struct command_context *context, uint32_t numkeys, combine_sets 
         return false;
     }
     for (uint32_t i = 0; combination->aggregate == AGGREGATE_COUNT && i < combination->count; i++) {
-        combination->operands[i].is_set = true; /* so the sum is that of the weights */
+        combination->operands[i].is_set = true; /* every score counts as 1 */
     }
     combination->result = keyspace_create_container(context->keyspace, VALUE_TYPE_ZSET);
     combination->limits = keyspace_limits(context->keyspace);

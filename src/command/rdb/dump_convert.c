@@ -43,7 +43,7 @@ const char *dump_why_unsupported(uint32_t type, struct slice value)
     }
 }
 
-/* Passes over some strings, and returns them as they are encoded. */
+/* Skips `count` strings, and returns their encoded bytes. */
 static struct slice get_encoded(struct bytes_reader *bytes, uint64_t count)
 {
     const uint8_t *begin = bytes->at;
@@ -68,7 +68,7 @@ static struct slice get_timed_field(struct bytes_reader *bytes, uint32_t type, i
     if (type == DUMP_TYPE_VALKEY_HASH) {
         time_ms = (int64_t)bytes_get_u64(bytes);
     }
-    /* dump_walk takes the time 0 for none. */
+    /* The time 0 becomes 1, because dump_walk reads 0 as no expiry. */
     *expiry_ms = time_ms < 0 ? INT64_MAX : time_ms == 0 ? 1 : time_ms;
     return field;
 }

@@ -74,7 +74,8 @@ struct dump_group_visitor {
 };
 
 /* Walks a group that was read without an error. False: the visitor has ended the walk, or the
- * pending entries are out of order, or one of them is not in exactly one further list. */
+ * pending entries are out of order, or one of them is not listed exactly once, either for a
+ * consumer or as released. */
 bool dump_walk_group(const struct dump_group *group, const struct dump_group_visitor *visitor);
 
 /* The settings that Redis stores for a stream that has never used receipts. */
@@ -84,12 +85,12 @@ bool dump_walk_group(const struct dump_group *group, const struct dump_group_vis
 struct dump_receipts {
     struct stream_idmp idmp;
     struct slice producers; /* begins with their number */
-    bool is_used;           /* it differs from DUMP_IDMP_UNUSED without producers */
+    bool is_used;           /* it has producers, or idmp is not DUMP_IDMP_UNUSED */
 };
 
 struct dump_receipts dump_get_receipts(struct bytes_reader *reader, uint32_t type);
 
-/* Appends the same. An empty slice of producers stands for none. */
+/* Appends what dump_get_receipts reads. An empty slice of producers stands for none. */
 void dump_put_receipts(struct buf *out, const struct stream_idmp *idmp, struct slice producers);
 
 /* Visits receipts that were read without an error. The producer and the name are still encoded as

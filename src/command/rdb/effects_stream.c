@@ -1,7 +1,7 @@
 /* effects_stream.c -- what happened to a stream and its consumer groups: see effects.h.
  *
  * Not told is when a consumer was last heard of, if it got nothing. Redis 7.0 has no receipts, so
- * they are left out. It gets a released entry as one of the consumer "", delivered at time 0.
+ * they are left out. Redis gets a released entry as pending for the consumer "" since time 0.
  *
  * A stream can reach states that XSETID, XGROUP and XCLAIM refuse or ignore as arguments. The
  * reader then gets the whole stream with RESTORE (needs_restore).
@@ -132,7 +132,7 @@ static void add_pending(struct effects *effects, const struct element_change *ch
 {
     const struct stream_pending pending = stream_noted_pending(change);
     const bool is_released = pending.consumer == NULL;
-    /* XCLAIM would remove a deleted entry from the reader's list. */
+    /* XCLAIM would remove a deleted entry from the replica's pending entries. */
     effects->before.needs_restore |= is_released && !stream_find(stream, pending.id, NULL);
     begin(effects, change, "XCLAIM", 12);
     effects_put(effects, stream_group_name(stream_noted_group(stream, change->index)));
@@ -190,7 +190,7 @@ void effects_of_stream(struct effects *effects, const struct element_change *cha
         break;
     case CONTAINER_ADD_CONSUMER:
     case CONTAINER_REMOVE_CONSUMER:
-        /* The reader would also remove the released entries with the consumer "". */
+        /* A replica that removes the consumer "" would also remove the released entries. */
         effects->before.needs_restore |=
             change->kind == CONTAINER_REMOVE_CONSUMER && change->value.size == 0 &&
             stream_group_released_count(stream_group_find(stream, change->element)) > 0;

@@ -12,7 +12,7 @@ struct record {
     uint32_t count; /* of the indexes in out */
 };
 
-/* Of one index. */
+/* The state while one index is written. */
 struct writing {
     struct buf *out;
     uint32_t sortable_count;

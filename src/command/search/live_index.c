@@ -128,7 +128,8 @@ void live_index_note_level(struct live_index *index, uint32_t level)
         index->is_stale |= schema->is_json && has_byte(buf_slice(&index->definition), '?');
     }
     if (former < LEVEL_LATER_SEARCH && level >= LEVEL_LATER_SEARCH) {
-        /* A false && differs from a failed one only as the operand of another operation. */
+        /* For &&, the results false and unknown differ only if they are the operand of another
+         * operation, which needs parentheses. */
         index->is_stale |= schema_folds_width(schema) || has_byte(schema->filter, '|') ||
                            (has_byte(schema->filter, '&') && has_byte(schema->filter, '('));
     }

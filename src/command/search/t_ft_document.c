@@ -111,7 +111,7 @@ static bool meets_condition(struct command_context *context, const struct schema
     struct search_error error = {""};
     struct schema filtered = *schema;
     filtered.filter = condition;
-    /* At all earlier feature levels, the condition was compiled without one. */
+    /* Below LEVEL_LATER_SEARCH, the condition has always been compiled with level 0. */
     filtered.level =
         keyspace_level(context->keyspace) < LEVEL_LATER_SEARCH ? 0 : LEVEL_LATER_SEARCH;
     struct document_filter *filter = document_filter_create(&filtered, &error);

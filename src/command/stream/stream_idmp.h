@@ -21,8 +21,8 @@ struct xadd_receipt {
     uint8_t digest[2 * sizeof(uint64_t)];
 };
 
-/* Sets *out. Returns true if the XADD must add no entry, and has replied then. found is the stream
- * at the key, or NULL. */
+/* Sets *out. Returns true if the XADD must add no entry, in which case this function has replied.
+ * found is the stream at the key, or NULL. */
 bool command_answer_duplicate(struct command_context *context, const struct trim_options *options,
                               const struct stream *found, struct xadd_receipt *out);
 

@@ -82,7 +82,7 @@ static inline int64_t command_idle_ms(const struct stream_pending *pending, int6
     return pending->consumer == NULL ? INT64_MAX : now_ms - pending->delivered_ms;
 }
 
-/* Counts one more delivery. The count that XNACK FATAL sets stays. */
+/* Counts one more delivery. The count INT64_MAX, which XNACK FATAL sets, does not change. */
 void command_count_delivery(const struct command_context *context, struct stream_pending *pending);
 
 /* The name of a pending entry's consumer, which is empty for a released entry. */

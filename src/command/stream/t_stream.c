@@ -54,7 +54,7 @@ static uint64_t trim_stream(const struct command_context *context, struct stream
     const uint64_t bytes = container_text_bytes(container);
     uint64_t removed = stream_trim(stream, &options->trim);
     keyspace_release_parts(context->keyspace, bytes - container_text_bytes(container));
-    /* Nodes that are pending are passed over; the groups are asked about those that are not. */
+    /* Trimming skips nodes with pending entries, and checks the groups for the other nodes. */
     bool asks_groups = options->trim.references != STREAM_REFERENCES_STAY;
     command_charge(context,
                    removed + (asks_groups ? stream_nodes_count(stream) / 4 +

@@ -73,7 +73,7 @@ static void reply_idmp(struct command_context *context, const struct stream *str
     reply_number_field(context->reply, "iids-duplicates", idmp.duplicates);
 }
 
-/* Begins a map that will have this many fields more. */
+/* Begins a map, to which the caller adds `more` fields. */
 static void reply_head(struct command_context *context, const struct stream *stream, uint64_t more)
 {
     struct reply *reply = context->reply;

@@ -140,7 +140,7 @@ void handle_xread(struct command_context *context)
 
 /* What XREADGROUP does with one stream. */
 struct group_read {
-    struct stream_read *options; /* whose quota falls */
+    struct stream_read *options; /* each delivery reduces its quota */
     struct slice key;
     struct stream_group *group;
     struct stream_consumer *consumer;
@@ -199,8 +199,8 @@ static bool check_streams(struct command_context *context, const struct stream_r
     return true;
 }
 
-/* Gives the consumer what others, or itself, have had for too long. NOACK is not for them.
- * Returns the number of entries. */
+/* Gives the consumer the entries that have been pending for too long, including its own. NOACK does
+ * not apply to them. Returns the number of entries. */
 static uint64_t claim_idle(struct command_context *context, const struct group_read *read,
                            const struct stream *stream)
 {

@@ -83,7 +83,7 @@ void stream_consumer_set_times(struct stream_consumer *consumer, int64_t seen_ms
 
 /* ---- Pending entries: those delivered to a consumer and not acknowledged ---- */
 
-/* XNACK releases a pending entry, which then has no consumer. Its delivered_ms is no time, but a
+/* XNACK releases a pending entry, which then has no consumer. Its delivered_ms is not a time but a
  * rank in this range. Released entries are therefore the idlest ones, in the order of release. */
 #define STREAM_RELEASED_FIRST (-(INT64_C(1) << 62))
 #define STREAM_RELEASED_END (STREAM_RELEASED_FIRST + (INT64_C(1) << 59))
@@ -139,8 +139,8 @@ uint64_t stream_pending_guess_idle(const struct stream_group *group, int64_t end
  * it was another consumer's (delivery, XCLAIM, XAUTOCLAIM). */
 void stream_pending_put(struct stream_group *group, const struct stream_pending *pending);
 
-/* Makes an entry pending without a consumer, as the last released one. From LEVEL_LATER_STREAMS on,
- * because earlier versions cannot decode it. */
+/* Makes an entry pending without a consumer, as the last released one. Call it only from
+ * LEVEL_LATER_STREAMS on, because earlier versions cannot decode it. */
 void stream_pending_release(struct stream_group *group, struct stream_id id, uint64_t deliveries);
 
 /* Ends that an entry is pending (XACK); returns whether it was. */

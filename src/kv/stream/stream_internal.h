@@ -243,7 +243,8 @@ bool stream_free_some_groups(struct stream *stream, uint32_t elements_max);
 
 /* ---- stream_receipts.c: these make no notes ---- */
 
-/* Adds zeroed settings, and drops the settings of a stream without receipts. */
+/* stream_add_idmp adds zeroed settings. stream_drop_idmp removes the settings, and requires that no
+ * receipt is left. */
 void stream_add_idmp(struct stream *stream);
 void stream_drop_idmp(struct stream *stream);
 
@@ -251,7 +252,8 @@ struct stream_receipt stream_receipt_of(const struct kept_receipt *kept);
 struct kept_receipt *stream_find_kept(const struct stream *stream,
                                       const struct stream_receipt *receipt);
 
-/* Adds a receipt that the stream lacks after another one, or first. number 0: a new one. */
+/* Adds a receipt that the stream lacks after `previous`, or at the front if that is NULL. If
+ * `number` is 0, the receipt gets a new part number. */
 struct kept_receipt *stream_add_kept(struct stream *stream, const struct stream_receipt *receipt,
                                      uint64_t number, struct kept_receipt *previous);
 void stream_drop_kept(struct stream *stream, struct kept_receipt *kept);

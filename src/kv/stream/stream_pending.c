@@ -108,8 +108,8 @@ void stream_pending_put(struct stream_group *group, const struct stream_pending 
     stream_note(stream, CONTAINER_ADD_PENDING,
                 is_released ? group->part.number : pending->consumer->part.number,
                 numbers_of(pending, bytes), slice_of(NULL, 0));
-    /* Ranks come from the stream's numbers. A slot move brings ranks that this stream never gave.
-     */
+    /* Ranks come from the counter of part numbers, which must stay above every rank. A slot move
+     * brings ranks that this stream never assigned. */
     if (is_released && pending->delivered_ms >= next_rank(stream)) {
         stream_head_touch(stream);
         stream->next_number = (uint64_t)(pending->delivered_ms - STREAM_RELEASED_FIRST) + 1;

@@ -164,7 +164,7 @@ uint64_t stream_receipts_count(const struct stream *stream)
 
 /* ---- Adding and removing ---- */
 
-/* These two also follow the size of the table's buckets. */
+/* add_name and remove_name also account for the memory of the table's buckets. */
 static void add_name(struct stream *stream, struct name_table *table, struct name_entry *entry,
                      struct slice name)
 {

@@ -42,7 +42,7 @@ bool stream_receipt_find(const struct stream *stream, uint64_t oldest_ms,
                          struct stream_receipt *receipt);
 
 /* Adds a receipt as the newest one. It replaces a receipt with the same producer and name, or else
- * the oldest receipt of a producer that has size_max. */
+ * the oldest receipt of a producer that already has size_max receipts. */
 void stream_receipt_put(struct stream *stream, const struct stream_receipt *receipt);
 
 /* Removes the receipt with that producer and name, if there is one. */
@@ -56,7 +56,8 @@ void stream_receipts_clear(struct stream *stream);
 /* The number of stored receipts, including those that have expired. */
 uint64_t stream_receipts_count(const struct stream *stream);
 
-/* Calls visit for each producer with its number of receipts, and then for these, oldest first. */
+/* stream_receipts_visit calls `producer` for each producer with its number of receipts, and then
+ * `receipt` for each of them, oldest first. */
 struct stream_receipts_visitor {
     void (*producer)(void *context, struct slice name, uint64_t count);
     void (*receipt)(void *context, const struct stream_receipt *receipt); /* may be NULL */

@@ -31,7 +31,7 @@ void stream_log_resume(struct stream_logging logging);
 void stream_log_head(const struct stream *stream);
 /* A group or a consumer is changed, or dropped with nothing in it. */
 void stream_log_named(const struct stream *stream, const struct stream_part *part, bool is_dropped);
-/* The settings of receipts change; a receipt is dropped. */
+/* These two record that the settings of receipts change, and that a receipt is dropped. */
 void stream_log_idmp(const struct stream *stream);
 void stream_log_receipt_drop(const struct stream *stream, const struct kept_receipt *kept);
 /* A node gets entries or another header; loses count entries from an offset on; loses its shared

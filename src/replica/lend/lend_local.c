@@ -80,7 +80,7 @@ static uint64_t count_one_receiver(void *context, bool is_sharded, struct slice 
     return 1;
 }
 
-/* A stub that is no list holds the type of its value as an integer. */
+/* A stub that is not a list holds the type of its value as an integer. */
 static enum value_type find_real_type(void *context, uint32_t database, const struct item *item)
 {
     struct lend_scratch *scratch = context;

@@ -26,8 +26,9 @@ void expression_destroy(struct expression *expression);
  * because its stored definitions have to keep their meaning. */
 void expression_take_empty_as_zero(struct expression *expression);
 
-/* From now on a missing value or a failed operation is no error, but gives DATUM_MISSING. As with
- * NULL in SQL, so does every operation on that, unless the other operand of && or || decides. */
+/* From now on a missing value or a failed operation is not an error, but gives DATUM_MISSING. As
+ * with NULL in SQL, every operation on DATUM_MISSING gives DATUM_MISSING, unless the other operand
+ * of && or || decides. */
 void expression_allow_unknown(struct expression *expression);
 
 /* The properties that it names, each once and without the @. */

@@ -149,7 +149,7 @@ struct query_host {
     void *context;
 };
 
-/* 0 means 1. */
+/* The dialect of a query, or else the host's default. The result 0 stands for dialect 1. */
 static inline uint32_t query_dialect(const struct query_options *options,
                                      const struct query_host *host)
 {
