@@ -92,7 +92,8 @@ struct overwrite command_find_overwrite(const struct command_context *context, u
         const enum value_type old = events->find_type == NULL
                                         ? keyspace_item_type(item)
                                         : events->find_type(events->context, database, item);
-        overwrite.classes = NOTIFY_OVERWRITTEN | (old != type ? NOTIFY_TYPE_CHANGED : 0);
+        overwrite.classes =
+            NOTIFY_OVERWRITTEN | (old != type && old != VALUE_TYPE_COUNT ? NOTIFY_TYPE_CHANGED : 0);
     }
     return overwrite;
 }

@@ -59,7 +59,8 @@ struct command_events {
     bool has_overflowed; /* one command made too many events, and the rest is missing */
     /* How many on this node would get a message to a channel. */
     uint64_t (*count_receivers)(void *context, bool is_sharded, struct slice channel);
-    /* The type of a key whose item may be a placeholder; NULL: every item has its real type. */
+    /* The type of a key whose item may be a placeholder, or VALUE_TYPE_COUNT if that is unknown.
+     * NULL: every item has its real type. */
     enum value_type (*find_type)(void *context, uint32_t database, const struct item *item);
     void *context;
 };

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/extended.h"
+#include "base/level.h"
 #include "command/list_move.h"
 #include "command/stream/stream_read.h"
 #include "wire/reply.h"
@@ -127,6 +128,14 @@ uint32_t command_wait_narrow_streams(const struct command_wait *wait, const stru
     out[wait->keys_first] = arguments[key_argument];
     out[wait->keys_first + 1] = arguments[key_argument + wait->keys_count];
     return wait->keys_first + 2;
+}
+
+bool command_waits_in(const struct keyspace *keyspace, const struct command_context *given,
+                      struct command_wait *out)
+{
+    return command_wait_read(given->command, given->arguments, given->arguments_count, out) &&
+           (keyspace_level(keyspace) >= LEVEL_LATER_STREAMS ||
+            (out->quota_arguments[0] == 0 && out->quota_arguments[1] == 0));
 }
 
 uint32_t command_wait_narrow(const struct command *command, const struct slice *arguments,

@@ -43,6 +43,11 @@ MUST_CHECK bool command_read_move(struct command_context *context, struct list_m
 MUST_CHECK bool command_wait_read(const struct command *command, const struct slice *arguments,
                                   uint32_t arguments_count, struct command_wait *out);
 
+/* As command_wait_read, but false for options that the keyspace's feature level lacks. Nodes of
+ * earlier versions refuse those, and all nodes must agree on whether a command waits. */
+MUST_CHECK bool command_waits_in(const struct keyspace *keyspace,
+                                 const struct command_context *given, struct command_wait *out);
+
 /* Makes the arguments of another try that pops from one key alone, into room for arguments_count
  * slices; returns how many there are. All are borrowed. */
 uint32_t command_wait_narrow(const struct command *command, const struct slice *arguments,

@@ -124,6 +124,27 @@ def test_one_shard_is_upgraded_rolled_back_and_upgraded_under_load(build, tmp_pa
     upgrade_roll_back_and_upgrade(build, 1, tmp_path, ColdLoad)
 
 
+@pytest.mark.one_topology(1, "each shard has its own feature level")
+def test_nodes_of_both_versions_treat_the_commands_of_level_7_alike(build):
+    old = released_build("680aa60e") or pytest.skip("this clone has no history")
+    with Cluster(old, 1, 3) as cluster:
+        new = cluster.nodes[-1]
+        new.binary = build / "quorum"
+        new.restart()
+        eventually("the node serves", lambda: new.ask("DBSIZE") == 0)
+        rules = ["+@all +increx|x", "+xnack|a|b", "+increx|", "+script|show|x", "+@all -client -hotkeys +@admin"]
+        with new.client() as client:
+            replies = client.pipeline([
+                ("XADD", "s", "*", "a", 1), ("XREAD", "MAXCOUNT", 1, "BLOCK", 0, "STREAMS", "s", 0), ("SET", "x", 1),
+                ("XADD", "s", "IDMP", "p", "i", "*", "a", 1), ("BITCOUNT", "x", 0), ("HSETEX", "h", "NX", "FIELDS", 1, "f", 1),
+                ("EVAL", "return redis.call('SET', 'y', redis.pcall('VADD').err .. tostring(rawget(_G, 'server')))", 0)])
+            assert [isinstance(reply, Error) for reply in replies] == [False, True, False, True, True, True, False]
+            for number, words in enumerate(rules):
+                client("ACL", "SETUSER", f"u{number}", *words.split())
+        assert len({repr((node.ask("ACL", "LIST"), node.ask("MGET", "x", "y"))) for node in cluster.nodes}) == 1
+        crash_and_compare(cluster)
+
+
 @pytest.mark.long
 @pytest.mark.one_topology(3, "the default tier has one shard")
 def test_three_shards_are_upgraded_rolled_back_and_upgraded_under_load(build, tmp_path):

@@ -30,7 +30,11 @@ static bool may_block(const struct session *session, const struct command *comma
 {
     struct command_wait wait;
     return (command->flags & COMMAND_FLAG_BLOCKING) != 0 && session->kind == SESSION_RESP &&
-           command_wait_read(command, arguments, arguments_count, &wait);
+           command_waits_in(replica_keyspace(session->executor->replica),
+                            &(struct command_context){.command = command,
+                                                      .arguments = arguments,
+                                                      .arguments_count = arguments_count},
+                            &wait);
 }
 
 static enum transport plan(const struct session *session, const struct admitted *admitted)

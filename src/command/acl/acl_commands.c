@@ -46,7 +46,8 @@ struct acl_firsts {
 struct acl_dialect acl_dialect_of(uint32_t level)
 {
     return (struct acl_dialect){.lacks_modules = level < LEVEL_MODULE_TYPES,
-                                .drops_rules = level < LEVEL_LASTING_DENIALS};
+                                .drops_rules = level < LEVEL_LASTING_DENIALS,
+                                .lacks_newest = level < LEVEL_SMALL_COMMANDS};
 }
 
 /* ---- Sets of commands ---- */
@@ -85,11 +86,19 @@ static struct acl_command_set set_of_all_or_none(bool is_all)
     return set;
 }
 
-/* Rules do not cover a module's command below its level. The dialect that drops rules is that of
- * the levels below LEVEL_LASTING_DENIALS. */
+static bool is_too_new(const struct command *command, struct acl_dialect dialect)
+{
+    return dialect.lacks_newest && command->level >= LEVEL_SMALL_COMMANDS;
+}
+
+/* Rules do not cover a module's command, or one of level 7, below its level. The dialect that drops
+ * rules is that of the levels below LEVEL_LASTING_DENIALS. */
 static const struct command *unless_lacking(const struct command *command,
                                             struct acl_dialect dialect)
 {
+    if (command != NULL && is_too_new(command, dialect)) {
+        return NULL;
+    }
     const bool is_lacking =
         command != NULL && command_module(command) != NULL &&
         (dialect.lacks_modules || (dialect.drops_rules && command->level >= LEVEL_LASTING_DENIALS));
@@ -280,9 +289,11 @@ static const char *apply_first(struct acl_commands *commands, struct slice rule,
         return NULL;
     }
     if (command_subcommands_count(command) > 0) {
-        bool is_known =
-            bar != NULL && command_lookup_subcommand(
-                               command, slice_of(first.bytes, (size_t)(bar - first.bytes))) != NULL;
+        const struct command *subcommand =
+            bar == NULL ? NULL
+                        : command_lookup_subcommand(
+                              command, slice_of(first.bytes, (size_t)(bar - first.bytes)));
+        const bool is_known = subcommand != NULL && !is_too_new(subcommand, dialect);
         return is_known && is_allowed ? "Allowing first-arg of a subcommand is not supported"
                                       : ACL_UNKNOWN_NAME;
     }
@@ -400,7 +411,9 @@ static bool set_add_named(struct acl_command_set *set, struct slice name,
     }
     const struct command *command = unless_lacking(command_lookup_full(name), dialect);
     for (uint32_t i = 0; command != NULL && i <= command_subcommands_count(command); i++) {
-        set_add(set, command->id + i);
+        if (!is_too_new(command_by_id(command->id + i), dialect)) {
+            set_add(set, command->id + i);
+        }
     }
     return command != NULL;
 }

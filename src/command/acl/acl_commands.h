@@ -27,6 +27,8 @@ struct acl_dialect {
     bool lacks_modules;
     /* Below LEVEL_LASTING_DENIALS, a rule is kept only if it changes the permissions now. */
     bool drops_rules;
+    /* Below LEVEL_SMALL_COMMANDS, rules do not cover the commands that came with that level. */
+    bool lacks_newest;
 };
 
 struct acl_dialect acl_dialect_of(uint32_t level);

@@ -137,8 +137,7 @@ static bool waits(const struct command_context *inner)
 {
     struct command_wait wait;
     return (inner->command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
-           !may_try_once(inner, inner->command) &&
-           command_wait_read(inner->command, inner->arguments, inner->arguments_count, &wait);
+           !may_try_once(inner, inner->command) && command_waits_in(inner->keyspace, inner, &wait);
 }
 
 /* A script that all nodes run must not see a fact of one node, even if it only reads: its steps and

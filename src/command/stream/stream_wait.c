@@ -95,7 +95,7 @@ bool stream_wait_has_new(struct keyspace *keyspace, uint32_t database,
                                       .arguments_count = arguments_count,
                                       .reply = &nowhere};
     struct command_wait wait;
-    if (!command_wait_read(context.command, arguments, arguments_count, &wait)) {
+    if (!command_waits_in(keyspace, &context, &wait)) {
         return false;
     }
     bool has_new = false;

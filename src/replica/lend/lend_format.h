@@ -15,7 +15,7 @@
  * A stub stands for a value that stays on its shard. Its entry is a struct call_key, the value's
  * data bytes, and for a list its length and how many elements of each end are lent. Its record has
  * the key's expiry time, and either those ends with one element between them, or an integer. That
- * is its enum value_type from LEVEL_SMALL_COMMANDS on, and 0 before.
+ * is its enum value_type plus 1 from LEVEL_SMALL_COMMANDS on, and 0 before.
  *
  * EFFECTS AND TRIALS
  *

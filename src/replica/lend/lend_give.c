@@ -62,7 +62,7 @@ static void put_stub(struct lending *lending, const struct lent_key *key, const 
         has_ends ? keyspace_item_container(lending->source->keyspace, item) : NULL;
     const bool has_room = buf_size(&lending->records) < LEND_BYTES_MAX; /* a push needs none */
     const bool shows_type = keyspace_level(lending->source->keyspace) >= LEVEL_SMALL_COMMANDS;
-    struct value value = value_of_integer(shows_type ? keyspace_item_type(item) : 0);
+    struct value value = value_of_integer(shows_type ? 1 + keyspace_item_type(item) : 0);
     struct container *ends = NULL;
     call_key_put(&lending->stubs, &(struct call_key){key->database, false, key->name});
     bytes_put_varint(&lending->stubs, keyspace_item_data_bytes(item));

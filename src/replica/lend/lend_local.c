@@ -80,15 +80,16 @@ static uint64_t count_one_receiver(void *context, bool is_sharded, struct slice 
     return 1;
 }
 
-/* A stub that is not a list holds the type of its value as an integer. */
+/* lend_format.h says how a stub holds the type of its value. */
 static enum value_type find_real_type(void *context, uint32_t database, const struct item *item)
 {
     struct lend_scratch *scratch = context;
     const struct lent_key *key = lent_keys_find(&scratch->lent, database, keyspace_item_key(item));
     const struct value value = keyspace_row_value(item);
-    return key != NULL && key->is_stub && value.encoding == VALUE_ENCODING_INT
-               ? (enum value_type)value.integer
-               : value.type;
+    if (key == NULL || !key->is_stub || value.encoding != VALUE_ENCODING_INT) {
+        return value.type;
+    }
+    return value.integer == 0 ? VALUE_TYPE_COUNT : (enum value_type)(value.integer - 1);
 }
 
 void lend_listen(struct lend_scratch *scratch)
