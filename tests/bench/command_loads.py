@@ -95,3 +95,24 @@ def growth_data(size: int, has_own: bool) -> Iterator[Sequence[object]]:
             yield from (("FT.SUGADD", "words", f"w{i}", 1) for i in part[::10])
     yield from (("SADD", "few", "m1", "m2", "other"), ("XGROUP", "CREATE", "stream", "g", 0))
     yield from [("XREADGROUP", "GROUP", "g", "c", "COUNT", 5000, "STREAMS", "stream", ">")] * (size // 5000)
+
+
+SIBLING_DATA = [
+    "FLUSHALL", "RPUSH list a b c", "SET bits abcdefgh", "XGROUP CREATE stream g 0 MKSTREAM",
+    *(f"XADD stream 1-{i} f v" for i in range(1, 21)), "XREADGROUP GROUP g c STREAMS stream >",
+    *(line for i in range(20) for line in (f"SADD one m{i}", f"SADD two m{i + 10}", f"ZADD scores {i} m{i}"))]
+ADDED = "MAXLEN ~ 1000 * f __rand_int__"
+SIBLINGS = {
+    "INCREX count UBOUND 1000000000": "INCR count",
+    "INCREX limit UBOUND 1000000000 EX 600 ENX": "INCR limit",
+    "LMOVEM list list LEFT RIGHT COUNT 1 BULK": "LMOVE list list LEFT RIGHT",
+    "SUNIONCARD 2 one two": "SINTERCARD 2 one two",
+    "SDIFFCARD 2 one two": "SINTERCARD 2 one two",
+    "ZINTER 2 scores one AGGREGATE COUNT": "ZINTER 2 scores one AGGREGATE SUM",
+    "ZSCAN scores 0 NOSCORES": "ZSCAN scores 0",
+    "BITCOUNT bits 1": "BITCOUNT bits 1 -1",
+    f"XADD named IDMP p __rand_int__ {ADDED}": f"XADD plain {ADDED}",
+    f"XADD hashed IDMPAUTO p {ADDED}": f"XADD plain {ADDED}",
+    "XNACK stream g FAIL IDS 1 1-1": "XCLAIM stream g c 0 1-2 JUSTID",
+    "XREAD MAXCOUNT 10 STREAMS stream 0": "XREAD COUNT 10 STREAMS stream 0",
+}

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """commands.py -- the CPU time of one node's event loop for each command, beside a durable redis-server.
 
-    tests/bench/commands.py BUILD [--only cost|growth] [--rows REGEX]
+    tests/bench/commands.py BUILD [--only cost|growth|siblings] [--rows REGEX]
 
 Part cost compares pipelined commands. Part growth compares values of 5,000 and 500,000 elements.
+Part siblings compares the commands of Redis 8 with the older ones that they extend.
 """
 import argparse
 import functools
@@ -93,7 +94,19 @@ def part_growth(ours: Server, redis: Server, only: str) -> Results:
                    "\n".join(layout([["CPU time, us", *(f"{size:,}" for size in SIZES), "Redis", ""], *cells])))
 
 
-PARTS = {"cost": part_cost, "growth": part_growth}
+def part_siblings(ours: Server, _: Server, only: str) -> Results:
+    ours.give(line.split() for line in command_loads.SIBLING_DATA)
+    ratios, cells = [], [["CPU time of a command", "us", "Its sibling, us", "Ratio"]]
+    for pair in command_loads.SIBLINGS.items():
+        if re.search(only, pair[0]):
+            runs = rounds.shuffled(5, {line: functools.partial(cost_us, ours, 50000, line.split()) for line in pair})
+            ratios.append(rounds.median_ratio(*(runs[line] for line in pair)))
+            cells.append([pair[0], *(f"{statistics.median(runs[line]):.2f}" for line in pair), f"{ratios[-1]:.2f}"])
+    return Results([figure_row("CPU time of later commands, to their siblings", max(ratios, default=0), (1.3, 1))],
+                   "\n".join(layout(cells)))
+
+
+PARTS = {"cost": part_cost, "growth": part_growth, "siblings": part_siblings}
 
 
 def run(build: str, directory: str, parts: Iterable[str] = PARTS, only: str = "") -> list[Results]:
