@@ -211,3 +211,27 @@ def test_include_takes_wildcards(build, tmp_path):
     for name, text in {"2.conf": "timeout 2", "1.conf": "timeout 1\nmaxclients 77", "3.old": "timeout 3"}.items():
         (place / "post.d" / name).write_text(text)
     assert {"timeout 2", "maxclients 77"} <= set(check_file(build, place, "--print-config").stdout.splitlines())
+
+
+@pytest.mark.one_topology(1, "the test adds the second shard")
+def test_a_library_of_valkey_waits_for_all_shards(new_cluster):
+    cluster = new_cluster(1)
+    cluster.add_shard(1, "--max-feature-level=6")
+    cluster.settle()
+    library = "#!lua name=a\n%s server.register_function('f', function() return 1 end)"
+    with cluster.client() as client:
+        eventually("the library is refused",
+                   lambda: "finish the upgrade" in client.text("FUNCTION", "LOAD", "REPLACE", library % ""))
+        assert client.ask("FUNCTION", "LOAD", "REPLACE", library % "local server = redis") == b"a"
+
+
+def test_a_stream_with_many_idempotent_ids_changes_its_shard_whole(cluster):
+    source, copy, target = (cluster.key_in(shard, "receipts") for shard in range(3))
+    fill = "for i = 1, 20000 do redis.call('XADD', KEYS[1], 'IDMP', 'p' .. i % 200, i, '*', 'f', i) end"
+    with cluster.client() as client:
+        client.ask("EVAL", fill, 1, source)
+        dump = client.ask("DUMP", source)
+        client.ask("COPY", source, copy)
+        client.ask("RENAME", copy, target)
+        assert client.ask("DUMP", target) == dump
+        client.ask("DEL", source, target)

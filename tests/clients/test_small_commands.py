@@ -79,9 +79,22 @@ def test_very_large_move(cluster: Cluster, shards: int) -> None:
     if shards > 1:
         assert "nothing was moved" in reply and client("LLEN", source) == most + 1
         reply = client("LMOVEM", source, target, "LEFT", "RIGHT", "COUNT", most, "BULK")
+        client.ask("RPUSH", source, 1)
+        assert client("LMOVEM", source, target, "LEFT", "RIGHT", "EXACTLY", most + 1, "BULK") is None
+        client.ask("RPOP", source)
     assert reply == texts(range(most if shards > 1 else most + 1))
     assert client("LLEN", target) == len(reply) == most + 1 - client("LLEN", source)
     client.ask("DEL", source, target)
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(3, "the limit is that of a message between shards")
+def test_a_move_of_too_many_bytes_between_shards_is_refused(cluster: Cluster) -> None:
+    client = cluster.client()
+    source, target = cluster.key_in(1, "heavy"), cluster.key_in(2, "heavy")
+    client.ask("EVAL", "for i = 1, 160 do redis.call('RPUSH', KEYS[1], string.rep('y', 2^20)) end", 1, source)
+    assert "nothing was moved" in client("LMOVEM", source, target, "LEFT", "RIGHT", "COUNT", 160, "BULK")
+    assert client("LLEN", source) == 160 and client.ask("DEL", source, target) == 1
 
 
 @pytest.mark.parametrize("shard", [0, 1])

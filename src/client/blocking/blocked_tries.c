@@ -213,13 +213,25 @@ void blocked_catch_up(struct blocked_place *place)
     blocked_look_at(blocked, key);
 }
 
+/* The clients that need at least as many elements as this one would find too few as well. */
+static void note_too_short(const struct blocked_client *client)
+{
+    const struct list *places = &client->tried->key->places;
+    for (struct list *link = places->next; link != places; link = link->next) {
+        struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
+        if (place->client->wait.elements_min >= client->wait.elements_min) {
+            place->seen_events = max_u64(place->seen_events, client->tried_events);
+        }
+    }
+}
+
 void blocked_note_supply(const struct blocked_client *client, bool has_taken)
 {
     struct blocked_key *key = client->tried->key;
     struct blocked_supply *supply = supply_of(key, client->wait.type);
     if (client->wait.type != VALUE_TYPE_STREAM) {
         if (!has_taken && client->wait.elements_min > 1) { /* The list may serve other clients. */
-            client->tried->seen_events = client->tried_events;
+            note_too_short(client);
             if (key->events == client->tried_events) {
                 supply->count = min_u64(supply->count, client->wait.elements_min - 1);
             }

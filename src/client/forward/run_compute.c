@@ -70,7 +70,9 @@ static struct slice add_piece(void *context, uint32_t position, const struct sli
 
 static struct across_host host_of(struct computing *computing)
 {
-    return (struct across_host){computing, look, seen, write_to, reply_with, add_piece};
+    enum { FRAME_BYTES = 1024 * 1024 };
+    return (struct across_host){
+        computing, look, seen, write_to, reply_with, add_piece, CALL_BYTES_MAX - FRAME_BYTES};
 }
 
 /* ---- Pops from the first key that has elements ---- */

@@ -389,8 +389,8 @@ static bool check_definitions(struct offer *offer)
         (void)(session->requests_count == 0 && session_wait_for_definitions(session));
         return hold(offer);
     }
-    if (command_level_refuses_index(replica_of(offer), offer->command, offer->arguments,
-                                    offer->arguments_count, offer->error_text)) {
+    if (command_level_refuses_definition(replica_of(offer), offer->command, offer->arguments,
+                                         offer->arguments_count, offer->error_text)) {
         return refuse(offer, offer->error_text);
     }
     const char *error = session->transaction->is_open && !forward_is_on(session)

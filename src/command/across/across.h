@@ -78,6 +78,7 @@ struct across_host {
     /* A host for across_is_sequential returns the piece's reply, borrowed until the next call. */
     struct slice (*piece)(void *context, uint32_t position, const struct slice *words,
                           uint32_t count);
+    uint64_t write_bytes_max; /* the size of the largest write that it can send; 0: any */
 };
 
 /* First the looks, and then what follows from their replies. across_find_layout must have accepted

@@ -30,8 +30,8 @@ static bool is_zero(struct slice reply)
 enum { MOVED_ELEMENTS_MAX = LIMIT_COMMAND_ARGUMENTS - 2 };
 
 #define MOVE_TOO_LARGE                                                                             \
-    "ERR a move between shards is limited to 1048574 elements, and nothing was moved. Use a "      \
-    "smaller count, or give both lists the same hash tag"
+    "ERR a move between shards is limited to 1048574 elements and 157 MB, and nothing was moved. " \
+    "Use a smaller count, or give both lists the same hash tag"
 
 /* A single element needs only the ends of the lists, which lending provides without a round
  * trip. */
@@ -40,7 +40,9 @@ static void look_lmove(const struct across_host *host, const struct command_cont
     const struct list_move move = list_move_of(given);
     const struct slice source = given->arguments[1];
     const struct slice end = move.from_head ? SLICE_LITERAL("0") : SLICE_LITERAL("-1");
-    if (move.count == 1) {
+    if (move.count_min > MOVED_ELEMENTS_MAX) { /* It either fails or moves nothing. */
+        host->look(host->context, WORDS(SLICE_LITERAL("llen"), source));
+    } else if (move.count == 1) {
         host->look(host->context, WORDS(SLICE_LITERAL("lindex"), source, end));
     } else {
         const int64_t count = (int64_t)min_u64(move.count, MOVED_ELEMENTS_MAX + 1);
@@ -96,9 +98,11 @@ static void compute_lmove(const struct across_host *host, const struct command_c
     }
     struct slice elements = found;
     const uint64_t count = reply_is_null(found) ? 0
-                           : move.count == 1    ? 1
-                                                : reply_take(&elements).count;
-    if (count < move.count_min && count <= MOVED_ELEMENTS_MAX) {
+                           : move.count_min > MOVED_ELEMENTS_MAX
+                               ? (uint64_t)reply_take(&elements).integer
+                           : move.count == 1 ? 1
+                                             : reply_take(&elements).count;
+    if (count < move.count_min) {
         struct buf nothing = {0};
         list_move_reply_nothing(
             &move, &(struct reply){.out = &nothing, .protocol = given->reply->protocol});
@@ -106,7 +110,8 @@ static void compute_lmove(const struct across_host *host, const struct command_c
         buf_deinit(&nothing);
     } else if (reply_is_error(length, "")) {
         host->reply(host->context, length);
-    } else if (count > MOVED_ELEMENTS_MAX) {
+    } else if (count > MOVED_ELEMENTS_MAX ||
+               (host->write_bytes_max != 0 && elements.size > host->write_bytes_max)) {
         host->reply(host->context, SLICE_LITERAL("-" MOVE_TOO_LARGE "\r\n"));
     } else {
         if (!move.has_array) {

@@ -129,7 +129,7 @@ static void run_key_by_key(struct pieces *pieces, const struct across_layout *la
 void lend_run_in_pieces(struct lend_scratch *scratch, const struct command_context *whole)
 {
     struct pieces pieces = {.scratch = scratch, .whole = whole};
-    const struct across_host host = {&pieces, look, seen, write_to, reply_with, add_piece};
+    const struct across_host host = {&pieces, look, seen, write_to, reply_with, add_piece, 0};
     const enum across across = whole->command->across;
     struct across_layout layout;
     if (!across_find_layout(whole, &layout)) {

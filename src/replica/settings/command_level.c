@@ -128,16 +128,32 @@ bool command_level_refuses(const struct replica *replica, const struct command *
     return true;
 }
 
-bool command_level_refuses_index(const struct replica *replica, const struct command *command,
-                                 const struct slice *arguments, uint32_t count,
-                                 char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
+static bool contains(struct slice text, const char *part)
 {
-    const struct ft_feature feature = ft_find_feature(command, arguments, count);
+    return text.size > 0 && memmem(text.bytes, text.size, part, strlen(part)) != NULL;
+}
+
+/* An older shard would list such a library without its functions. */
+static bool is_valkey_library(const struct command *command, struct slice code)
+{
+    return command_has(command, TRAIT_STORES_CODE) && contains(code, "server.register_function") &&
+           !contains(code, "local server");
+}
+
+bool command_level_refuses_definition(const struct replica *replica, const struct command *command,
+                                      const struct slice *arguments, uint32_t count,
+                                      char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
+{
+    const struct ft_feature feature =
+        is_valkey_library(command, arguments[count - 1])
+            ? (struct ft_feature){"server.register_function", LEVEL_VALKEY_SCRIPTS}
+            : ft_find_feature(command, arguments, count);
     if (feature.name == NULL) {
         return false;
     }
     if (keyspace_level(replica->keyspace) < feature.level &&
-        shards_state(replica)->number != SHARD_FIRST) {
+        (shards_state(replica)->number != SHARD_FIRST ||
+         (feature.level >= LEVEL_LATER_SEARCH && find_obstacle(replica, feature.level) != NULL))) {
         put_old_shard(slice_of_string(feature.name), feature.level, refusal);
         return true;
     }

@@ -16,10 +16,11 @@ bool command_level_is_expected(const struct replica *replica, uint32_t level);
 bool command_level_refuses(const struct replica *replica, const struct command *command,
                            char refusal[COMMAND_LEVEL_REFUSAL_BYTES]);
 
-/* Whether a command defines an index that another shard could not use yet, with the error. */
-bool command_level_refuses_index(const struct replica *replica, const struct command *command,
-                                 const struct slice *arguments, uint32_t count,
-                                 char refusal[COMMAND_LEVEL_REFUSAL_BYTES]);
+/* Whether a command defines an index or a library that another shard could not use yet, with the
+ * error. */
+bool command_level_refuses_definition(const struct replica *replica, const struct command *command,
+                                      const struct slice *arguments, uint32_t count,
+                                      char refusal[COMMAND_LEVEL_REFUSAL_BYTES]);
 
 /* Whether a cluster option cannot be set before the feature level rises, with the error. */
 bool command_level_refuses_option(const struct replica *replica, struct slice name,
