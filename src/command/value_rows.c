@@ -8,6 +8,7 @@
 #include "command/transfer/apply_operations.h"
 #include "command/transfer/large_value.h"
 #include "kv/stream/stream_group.h"
+#include "kv/stream/stream_receipts.h"
 #include "kv/types/container_types.h"
 
 static uint64_t copy_steps(const struct container *container)
@@ -125,3 +126,17 @@ const struct value_operations value_operations_rows[VALUE_TYPE_COUNT] = {
                                 .element_work = 4,
                                 .apply_operation = apply_member_operation},
 };
+
+bool value_fits_level(const struct container *container, uint32_t level)
+{
+    if (container == NULL || container->type != VALUE_TYPE_STREAM || level >= LEVEL_LATER_STREAMS) {
+        return container == NULL || value_operations_of(container->type)->level <= level;
+    }
+    const struct stream *stream = stream_of_const(container);
+    for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
+        if (stream_group_released_count(stream_group_at(stream, i)) > 0) {
+            return false;
+        }
+    }
+    return stream_idmp(stream) == NULL;
+}

@@ -62,4 +62,8 @@ static inline const struct value_operations *value_operations_of(enum value_type
     return &value_operations_rows[type];
 }
 
+/* Whether a shard at this feature level may hold the value. That depends on its type, and for a
+ * stream on its contents. The container is NULL for a string. */
+bool value_fits_level(const struct container *container, uint32_t level);
+
 #endif

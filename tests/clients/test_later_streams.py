@@ -2,7 +2,7 @@
 
 import pytest
 
-from lib.cluster import Client, eventually, redis_server, slot_of
+from lib.cluster import LATEST_LEVEL, Client, eventually, redis_server, slot_of
 from lib.resp import encode, fields
 
 FATAL = 2**63 - 1
@@ -71,6 +71,67 @@ def test_ids_are_bounded_by_number_and_time(client):
     eventually("the ID expires", lambda: add(client, "s", "p" * 10000, "a") != first)
     eventually("it is freed", lambda: add(client, "s", "p", "a")
                and client.ask("MEMORY", "USAGE", "s") < size - 5000)
+
+
+def test_a_lasting_id_does_not_keep_expired_ones(client):
+    client.ask("XADD", "s", 1, "f", "v")
+    client.ask("XADD", "s", "9000000000000-0", "f", "v")
+    lasting = add(client, "s", "p", "a")
+    size = client.ask("MEMORY", "USAGE", "s")
+    client.pipeline(("XIDMPRECORD", "s", f"{i:01000}", "a", 1) for i in range(100))
+    assert client.ask("MEMORY", "USAGE", "s") < size + 10000
+    assert add(client, "s", "p", "a") == lasting
+
+
+def test_a_duplicate_counts_beside_keys_of_other_shards(cluster, client):
+    key, other = cluster.key_in(1), cluster.key_in(2, "other")
+    first = add(client, key, "p", "a")
+    script = "redis.call('GET', KEYS[2]) " + CALL
+    with cluster.client() as watcher:
+        watcher.ask("WATCH", key)
+        assert client.ask("EVAL", script, 2, key, other, "XADD", key, "IDMP", "p", "a", "*", 1, 1) == first
+        assert watcher.pipeline([["MULTI"], ["XLEN", key], ["EXEC"]])[2] == [1]
+    assert counters(client, key)[4:] == [1, 1]
+    twice = "redis.call(unpack(ARGV)) redis.call('XADD', KEYS[1], '*', 1, 1) " + script
+    assert client.ask("EVAL", twice, 2, key, other, "XADD", key, "IDMP", "p", "a", "*", 1, 1) == first
+    assert counters(client, key)[4:] == [1, 3]
+
+
+def test_a_copy_has_more_ids_than_fit_in_one_piece(cluster, client):
+    key, other = cluster.key_in(1), cluster.key_in(2, "other")
+    client.pipeline(("XADD", key, "IDMP", f"{i:010000}", "a", "*", "f", "v") for i in range(300))
+    assert client.ask("COPY", key, other) == 1
+    assert counters(client, other) == counters(client, key) == [100, 100, 300, 300, 300, 0]
+
+
+@pytest.mark.one_topology(3, "the shards have different levels")
+def test_a_shard_at_an_older_level_gets_nothing_that_it_lacks(new_cluster):
+    cluster = new_cluster(1, ["--max-feature-level=6"])
+    older, newer = cluster.running(0).client(), cluster.running(1).client()
+    newer.ask("CONFIG", "SET", "max-feature-level", 0)
+    eventually("the level rises", lambda: newer.info("raft")["raft_level"] == str(LATEST_LEVEL))
+    key, released, other = cluster.key_in(1), cluster.key_in(1, "released"), cluster.key_in(0)
+    add(newer, key, "p", "a")
+    deliver(newer, released, 1)
+    newer.ask("EVAL", CALL, 1, released, "XNACK", released, "g", "FAIL", "IDS", 1, 1)
+    for name in (key, released):
+        assert cluster.await_move(older.ask("QUORUM", "MOVE-SLOTS", slot_of(name), 0)) == "mismatch"
+        for node in (older, newer):
+            assert node.ask("EVAL", CALL, 2, name, other, "XLEN", name) == 1
+            for command in ("RENAME", "COPY"):
+                assert "all nodes are upgraded" in node.text(command, name, other)
+    script = ("EVAL", CALL, 2, key, other)
+    assert "all nodes are upgraded" in newer.text(*script, "XADD", other, "IDMP", "p", "a", "*", 1, 1)
+    assert "ERR" in newer.text("XADD", other, "IDMP", "p", "a", "*", 1, 1)
+    assert "not supported by all shards" in newer.text("INCREX", other)
+    assert older.ask("EXISTS", other) == 0
+    deliver(older, other, 2)
+    older.ask("XADD", other, 3, "f", "v")
+    before = older.ask("DUMP", other)
+    assert "all nodes are upgraded" in newer.text(*script, "XNACK", other, "g", "FAIL", "IDS", 1, 1)
+    assert "syntax" in newer.text(*script, "XREADGROUP", "GROUP", "g", "c", "MAXCOUNT", 1,
+                                  "STREAMS", other, ">")
+    assert older.ask("DUMP", other) == before
 
 
 def test_bad_arguments_are_refused(client):

@@ -243,6 +243,10 @@ static enum result add_key(struct resharding *resharding, struct source *source)
     buf_clear(&resharding->value);
     resharding->level =
         max_u32(resharding->level, value_operations_of(container_type_of_row(row.type))->level);
+    if (container_type_of_row(row.type) == VALUE_TYPE_STREAM &&
+        has_level(source->cursor.db, LEVEL_LATER_STREAMS)) { /* it may have receipts */
+        resharding->level = max_u32(resharding->level, LEVEL_LATER_STREAMS);
+    }
     if (container_row_is_large(row.type)) {
         is_sound = move_parts(resharding, source);
         row.value = buf_slice(&resharding->value);

@@ -103,7 +103,8 @@ static bool set_container_key(const struct transfer_target *target,
                                                  &container) != RESULT_OK) {
         return false;
     }
-    if (!fits_encoding(container)) {
+    if (!fits_encoding(container) ||
+        !value_fits_level(container, keyspace_level(target->keyspace))) {
         container_free(container);
         return false;
     }
@@ -299,7 +300,9 @@ static bool change_elements(const struct transfer_target *target,
     bool is_good = true;
     while (is_good && bytes_left(reader) > 0) {
         const uint8_t operation = bytes_get_u8(reader);
-        is_good = operations->apply_operation(container, operation, reader, target->shift_ms);
+        is_good = (operation < OPERATION_RELEASED ||
+                   keyspace_level(target->keyspace) >= LEVEL_LATER_STREAMS) &&
+                  operations->apply_operation(container, operation, reader, target->shift_ms);
     }
     (void)keyspace_change_end(&change);
     return is_good;

@@ -158,13 +158,19 @@ void sender_start_again(struct transfer_sender *sender, struct followed *followe
 
 /* ---- Steps ---- */
 
+bool sender_check_level(struct transfer_sender *sender, const struct value *value)
+{
+    sender->needs_level |= !value_fits_level(value->container, sender->target_level);
+    sender->is_spoiled |= sender->needs_level;
+    return !sender->needs_level;
+}
+
 static void send_key(struct transfer_sender *sender, uint32_t database, const struct item *item)
 {
     struct record_queue *queue = &sender->queue;
     struct slice key = keyspace_item_key(item);
     struct value value = keyspace_item_value(sender->keyspace, item);
-    if (value_operations_of(value.type)->level > sender->target_level) {
-        sender->is_spoiled = sender->needs_level = true;
+    if (!sender_check_level(sender, &value)) {
         return;
     }
     /* A stream with cold nodes is sent in pieces, because that never blocks. */

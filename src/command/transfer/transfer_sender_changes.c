@@ -73,6 +73,7 @@ static void follow_mutation(struct transfer_sender *sender, struct followed *fol
                           : is_open && (kind == MUTATION_APPEND || kind == MUTATION_SET_RANGE);
     if (is_partial) {
         if (kind == MUTATION_ELEMENTS) {
+            (void)sender_check_level(sender, mutation->value);
             sender_weigh_followed(sender, followed, mutation->value);
         }
         if (large_value_on_mutation(&followed->value, mutation)) {

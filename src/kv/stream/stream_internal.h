@@ -26,6 +26,7 @@
 
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/heap.h"
 #include "base/name_table.h"
 #include "kv/container_parts.h"
 #include "kv/pointer_list.h"
@@ -117,6 +118,7 @@ struct kept_receipt {
     struct kept_receipt *previous;
     struct stream_producer *producer;
     struct stream_id id;
+    struct heap_node age;
     struct name_entry entry; /* in the producer's table */
 };
 
@@ -127,6 +129,7 @@ struct stream_receipts {
     struct name_table producers;
     struct kept_receipt *first;
     struct kept_receipt *last;
+    struct heap by_age; /* by the time in the ID, which need not follow the order of arrival */
     uint64_t count;
 };
 

@@ -69,6 +69,11 @@ struct stream_receipt stream_receipt_decode(struct bytes_reader *reader)
 
 /* ---- Settings ---- */
 
+static uint64_t heap_bytes(const struct stream_receipts *receipts)
+{
+    return receipts->by_age.capacity * sizeof(struct heap_node *);
+}
+
 const struct stream_idmp *stream_idmp(const struct stream *stream)
 {
     return stream->receipts == NULL ? NULL : &stream->receipts->idmp;
@@ -91,8 +96,10 @@ void stream_drop_idmp(struct stream *stream)
     ASSERT(receipts->count == 0);
     stream_part_touch(stream, &receipts->part);
     stream_part_remove(stream, &receipts->part);
-    stream->container.bytes -= sizeof(*receipts) + name_table_bytes(&receipts->producers);
+    stream->container.bytes -=
+        sizeof(*receipts) + name_table_bytes(&receipts->producers) + heap_bytes(receipts);
     stream->container.count--;
+    heap_deinit(&receipts->by_age);
     name_table_deinit(&receipts->producers);
     mem_free(receipts);
     stream->receipts = NULL;
@@ -224,9 +231,12 @@ struct kept_receipt *stream_add_kept(struct stream *stream, const struct stream_
                         kept->next == NULL ? pointer_list_count(&producer->kept)
                                            : stream_part_place(&producer->kept, number),
                         kept, &stream->container.bytes);
+    kept->age = (struct heap_node){.rank = kept->part.number};
+    stream->container.bytes -= heap_bytes(receipts);
+    heap_put(&receipts->by_age, &kept->age, kept->id.ms);
     receipts->count++;
     stream->container.count++;
-    stream->container.bytes += sizeof(*kept);
+    stream->container.bytes += sizeof(*kept) + heap_bytes(receipts);
     stream->container.text_bytes += data_bytes(kept);
     stream_log_added(stream, &kept->part);
     return kept;
@@ -244,6 +254,7 @@ void stream_drop_kept(struct stream *stream, struct kept_receipt *kept)
     stream_part_remove(stream, &kept->part);
     *(kept->previous == NULL ? &receipts->first : &kept->previous->next) = kept->next;
     *(kept->next == NULL ? &receipts->last : &kept->next->previous) = kept->previous;
+    heap_remove(&kept->age);
     receipts->count--;
     stream->container.count--;
     stream->container.bytes -= sizeof(*kept);
@@ -288,9 +299,10 @@ void stream_receipt_remove(struct stream *stream, const struct stream_receipt *r
 void stream_receipts_expire(struct stream *stream, uint64_t oldest_ms, uint64_t count_max)
 {
     for (; count_max > 0 && stream_receipts_count(stream) > 0 &&
-           stream->receipts->first->id.ms < oldest_ms;
+           heap_first_key(&stream->receipts->by_age) < oldest_ms;
          count_max--) {
-        remove_kept(stream, stream->receipts->first);
+        char *node = (char *)heap_first(&stream->receipts->by_age);
+        remove_kept(stream, (void *)(node - offsetof(struct kept_receipt, age)));
     }
 }
 

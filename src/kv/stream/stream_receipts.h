@@ -48,7 +48,7 @@ void stream_receipt_put(struct stream *stream, const struct stream_receipt *rece
 /* Removes the receipt with that producer and name, if there is one. */
 void stream_receipt_remove(struct stream *stream, const struct stream_receipt *receipt);
 
-/* Removes up to count_max of the oldest receipts, and stops at one that has not expired. */
+/* Removes up to count_max expired receipts, those with the earliest times first. */
 void stream_receipts_expire(struct stream *stream, uint64_t oldest_ms, uint64_t count_max);
 
 void stream_receipts_clear(struct stream *stream);

@@ -32,6 +32,7 @@ bool call_step_lend(struct replica *replica, const struct call *call, struct buf
                       (cold_limit_keeps_values(replica) ? LENT_KEEPS_VALUES : 0),
         .room_bytes = metering_entry_room(replica),
         .is_exact = shards_are_at_level(replica, LEVEL_EXACT_LENDING),
+        .has_older_shard = !shards_are_at_level(replica, LEVEL_LATER_STREAMS),
         .budget_bytes = lend_budget_bytes(replica)};
     return lend_values(&source, call->keys, out);
 }

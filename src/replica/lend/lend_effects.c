@@ -18,11 +18,6 @@ enum {
     DELETIONS_MAX = 1024, /* in one command */
 };
 
-#define TYPE_NEEDS_UPGRADE                                                                         \
-    "CROSSSLOT The command would store a JSON document, a sketch or suggestions across shards, "   \
-    "and has "                                                                                     \
-    "changed nothing. That works once all nodes are upgraded"
-
 void lend_put_action(struct buf *out, const struct action *action)
 {
     bytes_put_varint(out, 0);
@@ -204,15 +199,16 @@ static void put_counters_of_reads(struct lend_scratch *scratch)
     }
 }
 
-/* Refuses the pass if the key's shard may not know the type of its new value. */
+/* Refuses the pass if the key's shard may not understand its new value. */
 static void check_type(struct lend_scratch *scratch, const struct lent_key *key,
                        const struct item *item)
 {
-    const uint32_t level = key->lender->is_exact       ? LEVEL_EXACT_LENDING
-                           : scratch->setup.has_rounds ? LEVEL_UNDO
-                                                       : LEVEL_SHARDS;
-    if (value_operations_of(keyspace_item_type(item))->level > level) {
-        lend_refuse(scratch, TYPE_NEEDS_UPGRADE);
+    const uint32_t level = (key->lender->conditions & LENT_AT_LEVEL_7) != 0 ? LEVEL_LATER_STREAMS
+                           : key->lender->is_exact                          ? LEVEL_EXACT_LENDING
+                           : scratch->setup.has_rounds                      ? LEVEL_UNDO
+                                                                            : LEVEL_SHARDS;
+    if (!value_fits_level(keyspace_item_value(scratch->keyspace, item).container, level)) {
+        lend_refuse(scratch, LEND_SHARD_IS_OLDER);
     }
 }
 

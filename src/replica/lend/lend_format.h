@@ -49,6 +49,8 @@
 enum { LENT_IS_EXACT = 1 << 0 };
 /* Another condition, which older origins ignore: cold_limit_keeps_values. */
 enum { LENT_KEEPS_VALUES = 1 << 1 };
+/* The shard has LEVEL_SMALL_COMMANDS and LEVEL_LATER_STREAMS. Older origins ignore this too. */
+enum { LENT_AT_LEVEL_7 = 1 << 2 };
 
 /* Append only. */
 enum lend_action {

@@ -91,9 +91,11 @@ static bool put_value(struct lending *lending, const struct lent_key *key, const
         return false;
     }
     const struct value value = keyspace_item_value(lending->source->keyspace, item);
-    if (lending->source->rule == LEND_ALL_OR_NONE &&
-        value_operations_of(value.type)->level > LEVEL_SHARDS) {
-        return false; /* the origin, or a shard that would get the value, may not know its type */
+    const uint32_t level = lending->source->rule == LEND_ALL_OR_NONE ? LEVEL_SHARDS
+                           : lending->source->has_older_shard        ? LEVEL_LATER_STREAMS - 1
+                                                                     : LEVEL_LATEST;
+    if (!value_fits_level(value.container, level)) {
+        return false; /* the origin, or a shard that would get the value, may not understand it */
     }
     lending->data_bytes += bytes;
     transfer_put_living(&lending->records, key->database, key->name, &value,
@@ -177,7 +179,10 @@ bool lend_values(const struct lend_source *source, struct slice keys, struct buf
         bytes_put_u64(out, (uint64_t)source->script_us);
         bytes_put_u64(out, (uint64_t)lending.earliest_ms);
         if (source->rule != LEND_ALL_OR_NONE) {
-            bytes_put_varint(out, source->conditions | (source->is_exact ? LENT_IS_EXACT : 0));
+            bytes_put_varint(out, source->conditions | (source->is_exact ? LENT_IS_EXACT : 0) |
+                                      (keyspace_level(source->keyspace) >= LEVEL_LATER_STREAMS
+                                           ? LENT_AT_LEVEL_7
+                                           : 0));
             bytes_put_varint(out, source->room_bytes);
             bytes_put_slice(out, buf_slice(&lending.stubs));
         }

@@ -65,6 +65,10 @@ struct deletions {
     struct buf names; /* slices */
 };
 
+#define LEND_SHARD_IS_OLDER                                                                        \
+    "CROSSSLOT The command needs a kind of value or a command that one of the shards does not "    \
+    "support yet, and has changed nothing. That works once all nodes are upgraded"
+
 struct lender {
     uint32_t shard;
     uint32_t conditions;

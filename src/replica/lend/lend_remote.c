@@ -1,5 +1,6 @@
 /* lend_remote.c -- commands that run on their shard: their trials, answers and guesses. */
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/min_max.h"
 #include "command/command_values.h"
 #include "replica/lend/lend_internal.h"
@@ -152,10 +153,25 @@ static struct action make_action(const struct lend_scratch *scratch, const struc
                            slice_of(all.bytes + head_size, all.size - head_size)};
 }
 
+/* Refuses the pass if some nodes of the shard may not know the command. */
+static bool check_level(struct lend_scratch *scratch, const struct lender *lender,
+                        const struct routed *routed)
+{
+    const bool is_known = (lender->conditions & LENT_AT_LEVEL_7) != 0 ||
+                          command_level(routed->run->command) < LEVEL_SMALL_COMMANDS;
+    if (!is_known) {
+        lend_refuse(scratch, LEND_SHARD_IS_OLDER);
+    }
+    return is_known;
+}
+
 /* False: the pass is refused instead. */
 static bool put_command(struct lend_scratch *scratch, struct lender *lender,
                         const struct routed *routed, bool is_asked)
 {
+    if (!check_level(scratch, lender, routed)) {
+        return false;
+    }
     struct buf bytes = {0};
     const struct action action = make_action(scratch, lender, routed, is_asked, &bytes);
     const size_t place = routed->is_window ? lender->scan_begin.size : buf_size(&lender->events);
@@ -256,7 +272,8 @@ static void queue_read(struct lend_scratch *scratch, struct lender *lender,
 {
     struct buf bytes = {0};
     const struct action action = make_action(scratch, lender, routed, true, &bytes);
-    if (lend_afford(scratch, buf_size(&bytes) * LEND_EFFECT_COPIES)) {
+    if (check_level(scratch, lender, routed) &&
+        lend_afford(scratch, buf_size(&bytes) * LEND_EFFECT_COPIES)) {
         const size_t before = buf_size(&lender->queued);
         bytes_put_u64(&lender->queued, find_answer_id(lender, routed));
         lend_put_action(&lender->queued, &action);

@@ -4,6 +4,7 @@
  * pieces. Only a command that combines large values of several shards needs them here.
  */
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "command/across/across.h"
@@ -113,6 +114,20 @@ static void run_as_guess(struct lend_scratch *scratch, const struct routed *rout
     }
 }
 
+/* A duplicate XADD only changes a counter, so its stream is not written back. WATCH and change
+ * feeds must not notice that change, so the shard repeats the command. */
+static void repeat_quiet_change(struct lend_scratch *scratch, const struct routed *routed)
+{
+    struct lent_key *key = routed->keys.count == 1 ? routed->keys.keys[0] : NULL;
+    const struct item *item = key == NULL || key->changer != NULL || !scratch->setup.has_rounds
+                                  ? NULL
+                                  : keyspace_peek(scratch->keyspace, key->database, key->name);
+    if (item != NULL && keyspace_item_type(item) == VALUE_TYPE_STREAM) {
+        lend_log_command(scratch, key->lender, routed);
+        key->is_written = true;
+    }
+}
+
 static void run_here(struct lend_scratch *scratch, struct routed *routed)
 {
     bool has_values = true;
@@ -128,7 +143,11 @@ static void run_here(struct lend_scratch *scratch, struct routed *routed)
     }
     scratch->pattern_history = 0;
     scratch->lacks_pattern_key = false;
+    const uint64_t hash = keyspace_state_hash(scratch->keyspace);
     const bool has_run = lend_run_locally(scratch, routed);
+    if (routed->writes && keyspace_state_hash(scratch->keyspace) != hash) {
+        repeat_quiet_change(scratch, routed);
+    }
     routed->id ^= scratch->pattern_history;
     if (scratch->lacks_pattern_key) {
         note_guessed(scratch, routed);
@@ -190,10 +209,13 @@ static bool changes_groups(const struct lend_scratch *scratch, const struct rout
     return false;
 }
 
-/* The result of a claim depends on the shard's clock, so it needs a trial. */
+/* The result of a claim depends on the shard's clock, so it needs a trial. So does any command for
+ * an older shard, which may refuse options that the scratch accepts. */
 static void run_on_groups(struct lend_scratch *scratch, const struct routed *routed)
 {
-    if (command_has(routed->run->command, TRAIT_CLAIMS)) {
+    if (command_has(routed->run->command, TRAIT_CLAIMS) ||
+        (keyspace_level(scratch->keyspace) >= LEVEL_LATER_STREAMS &&
+         (routed->keys.keys[0]->lender->conditions & LENT_AT_LEVEL_7) == 0)) {
         run_on_shard(scratch, routed);
         return;
     }

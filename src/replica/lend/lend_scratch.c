@@ -1,5 +1,6 @@
 /* lend_scratch.c -- the life of a scratch, the values that it takes and what it lacks. */
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "command/transfer/transfer.h"
@@ -166,7 +167,14 @@ bool lend_apply_records(struct lend_scratch *scratch, const struct lender *lende
 {
     const struct transfer_target target = {
         .keyspace = scratch->keyspace, .shift_ms = lender->shift_ms, .is_in_pieces = true};
-    return transfer_apply(&target, records) == RESULT_OK;
+    const bool is_applied = transfer_apply(&target, records) == RESULT_OK;
+    if (!is_applied && (lender->conditions & LENT_AT_LEVEL_7) != 0 &&
+        keyspace_level(scratch->keyspace) < LEVEL_LATER_STREAMS) {
+        scratch->refusal = LEND_SHARD_IS_OLDER; /* another try would get the same value */
+        scratch->is_stopped = true;
+        return true;
+    }
+    return is_applied;
 }
 
 /* Without rounds, the stubs are the keys that the command only overwrites. */

@@ -38,6 +38,7 @@ struct lend_source {
     uint64_t room_bytes; /* by which the shard's data may grow */
     /* All shards are at LEVEL_EXACT_LENDING, so the origin understands what that level adds. */
     bool is_exact;
+    bool has_older_shard;  /* some shard may be below LEVEL_LATER_STREAMS */
     uint64_t budget_bytes; /* lend_budget_bytes */
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/level.h"
 #include "command/admin/cluster_options.h"
+#include "command/command_keys.h"
 #include "command/command_modules.h"
 #include "command/search/ft_define.h"
 #include "replica/replica_internal.h"
@@ -86,7 +87,7 @@ static void put_old_shard(struct slice name, uint32_t level,
                    (int)name.size, (const char *)name.bytes, level);
 }
 
-/* What concerns modules may reach any shard, and clients of all shards must see the same. A shard
+/* A command with keys may reach any shard, and clients of all shards must see the same. A shard
  * below an option's level would ignore the option. */
 static bool refuses_for_shards(const struct replica *replica, struct slice name, uint32_t level,
                                char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
@@ -112,7 +113,8 @@ bool command_level_refuses(const struct replica *replica, const struct command *
         return true;
     }
     if (level <= keyspace_level(replica->keyspace)) {
-        return command_module(command) != NULL &&
+        return (command_module(command) != NULL ||
+                (level >= LEVEL_SMALL_COMMANDS && command_has_keys(command))) &&
                refuses_for_shards(replica, slice_of_string(command->name), level, refusal);
     }
     const char *awaited = find_obstacle(replica, level);

@@ -284,8 +284,9 @@ static enum move_outcome find_failure(struct replica *replica)
     }
     if (progress.needs_level) { /* older shards would not understand an outcome of its own */
         logger_log(LOGGER_WARNING,
-                   "the slots hold JSON documents or sketches, and shard %u is below the feature "
-                   "level that they need: upgrade its nodes, and remove max-feature-level",
+                   "the slots hold JSON documents, sketches, or streams that have used IDMP or "
+                   "XNACK, and shard %u is below the feature level that they need: upgrade its "
+                   "nodes, and remove max-feature-level",
                    shards->state.move_partner);
         return MOVE_MISMATCH;
     }

@@ -123,3 +123,30 @@ UNIT_TEST(transfer_blocks, a_splice_must_fit_its_block)
     buf_deinit(&body);
     transfer_lab_close(&lab);
 }
+
+/* The stream changes before the move or during it, and travels whole or in pieces. */
+UNIT_TEST(transfer_blocks, an_older_target_gets_no_later_stream)
+{
+    static const char *const changes[] = {"XADD k IDMP p i * f v", "XNACK k g FAIL IDS 1 1 FORCE"};
+    for (uint32_t i = 0; i < 16; i++) {
+        const bool is_during = (i & 2) != 0;
+        const bool knows_level = (i & 4) != 0;
+        struct transfer_lab lab;
+        transfer_lab_open(&lab, 2);
+        transfer_lab_run(&lab, "XADD k 1 f v");
+        transfer_lab_run(&lab, "XGROUP CREATE k g 0");
+        transfer_lab_start(&lab, (i & 8) != 0 ? 1 : 4096);
+        transfer_sender_set_target_level(lab.sender, LEVEL_LATER_STREAMS - knows_level);
+        if (is_during) {
+            transfer_lab_level(&lab);
+        }
+        transfer_lab_run(&lab, "%s", changes[i & 1]);
+        for (uint32_t step = 0; step < 4; step++) {
+            transfer_sender_step(lab.sender, &lab.records, 4096);
+        }
+        transfer_lab_deliver(&lab);
+        CU_ASSERT_EQUAL(transfer_sender_progress(lab.sender).needs_level, knows_level);
+        CU_ASSERT_EQUAL(lab.refusals, !knows_level);
+        transfer_lab_close(&lab);
+    }
+}

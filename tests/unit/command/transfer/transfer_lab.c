@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/level.h"
 #include "command/command.h"
@@ -193,7 +194,10 @@ static const char *choose_template(struct transfer_lab *lab)
         common++;
     }
     size_t rare = sizeof(templates) / sizeof(*templates) - common - 1;
-    return templates[below(lab, 16) == 0 ? common + 1 + below(lab, rare) : below(lab, common)];
+    const char *chosen =
+        templates[below(lab, 16) == 0 ? common + 1 + below(lab, rare) : below(lab, common)];
+    const bool is_later = strstr(chosen, "IDMP") != NULL || strstr(chosen, "XNACK") != NULL;
+    return is_later && keyspace_level(lab->target) < LEVEL_LATER_STREAMS ? "XLEN @x" : chosen;
 }
 
 void transfer_lab_run_random(struct transfer_lab *lab)
