@@ -18,6 +18,11 @@ enum {
     DELETIONS_MAX = 1024, /* in one command */
 };
 
+#define TYPE_NEEDS_UPGRADE                                                                         \
+    "CROSSSLOT The command would store a JSON document, a sketch or suggestions across shards, "   \
+    "and has "                                                                                     \
+    "changed nothing. That works once all nodes are upgraded"
+
 void lend_put_action(struct buf *out, const struct action *action)
 {
     bytes_put_varint(out, 0);
@@ -208,7 +213,8 @@ static void check_type(struct lend_scratch *scratch, const struct lent_key *key,
                            : scratch->setup.has_rounds                      ? LEVEL_UNDO
                                                                             : LEVEL_SHARDS;
     if (!value_fits_level(keyspace_item_value(scratch->keyspace, item).container, level)) {
-        lend_refuse(scratch, LEND_SHARD_IS_OLDER);
+        lend_refuse(scratch, keyspace_item_type(item) == VALUE_TYPE_STREAM ? LEND_SHARD_IS_OLDER
+                                                                           : TYPE_NEEDS_UPGRADE);
     }
 }
 
