@@ -1,7 +1,7 @@
 /* transfer_piece.c -- transfer_put_piece of transfer.h: a large value that does not change.
  *
  * Any node can continue at a cursor. Its bytes are the position at the value's end, the position,
- * and the fields of struct stream_cursor. Its receipt comes last, and only if one has been sent.
+ * and the fields of struct stream_cursor. The receipt is left out until one has been sent.
  */
 #include "command/transfer/large_value.h"
 #include "command/transfer/transfer.h"
@@ -28,14 +28,16 @@ static bool read_cursor(struct slice bytes, const struct value *value, struct la
     stream.has_consumer = bytes_get_u8(&reader) != 0;
     const struct slice group = bytes_get_slice(&reader);
     const struct slice consumer = bytes_get_slice(&reader);
-    stream.receipt.number = bytes_left(&reader) == 0 ? 0 : bytes_get_varint(&reader);
+    stream.receipt.number = bytes_left(&reader) > 0 ? bytes_get_varint(&reader) : 0;
+    const struct slice receipt =
+        stream.receipt.number != 0 ? bytes_get_slice(&reader) : SLICE_LITERAL("");
     if (reader.bad || count != find_end(value) || position > count || stage > STREAM_STAGE_DONE) {
         return false;
     }
     stream.stage = (enum stream_stage)stage;
     buf_append_slice(&stream.group, group);
     buf_append_slice(&stream.consumer, consumer);
-    buf_append_slice(&stream.receipt.key, bytes_get_bytes(&reader, bytes_left(&reader)));
+    buf_append_slice(&stream.receipt.key, receipt);
     large->type = value->type;
     large->position = position;
     large->stream = stream;
@@ -57,7 +59,7 @@ static void write_cursor(const struct large_value *large, const struct value *va
     bytes_put_slice(out, buf_slice(&large->stream.consumer));
     if (large->stream.receipt.number != 0) {
         bytes_put_varint(out, large->stream.receipt.number);
-        buf_append_slice(out, buf_slice(&large->stream.receipt.key));
+        bytes_put_slice(out, buf_slice(&large->stream.receipt.key));
     }
 }
 
