@@ -204,15 +204,17 @@ static void put_counters_of_reads(struct lend_scratch *scratch)
     }
 }
 
-/* Refuses the pass if the key's shard may not know the type of its new value. */
+/* Refuses the pass if the key's shard may not understand its new value. */
 static void check_type(struct lend_scratch *scratch, const struct lent_key *key,
                        const struct item *item)
 {
-    const uint32_t level = key->lender->is_exact       ? LEVEL_EXACT_LENDING
-                           : scratch->setup.has_rounds ? LEVEL_UNDO
-                                                       : LEVEL_SHARDS;
-    if (value_operations_of(keyspace_item_type(item))->level > level) {
-        lend_refuse(scratch, TYPE_NEEDS_UPGRADE);
+    const uint32_t level = (key->lender->conditions & LENT_AT_LEVEL_7) != 0 ? LEVEL_LATER_STREAMS
+                           : key->lender->is_exact                          ? LEVEL_EXACT_LENDING
+                           : scratch->setup.has_rounds                      ? LEVEL_UNDO
+                                                                            : LEVEL_SHARDS;
+    if (!value_fits_level(keyspace_item_value(scratch->keyspace, item).container, level)) {
+        lend_refuse(scratch, keyspace_item_type(item) == VALUE_TYPE_STREAM ? LEND_SHARD_IS_OLDER
+                                                                           : TYPE_NEEDS_UPGRADE);
     }
 }
 
