@@ -30,10 +30,11 @@ static inline const struct module *command_module(const struct command *command)
 /* Whether json-and-search is yes. */
 bool modules_are_all_on(const struct keyspace *keyspace);
 
-/* False for a module's command that some member of the cluster may not know. */
+/* False for a module's command, or one of level 7, that some member of the shard may not know. */
 static inline bool command_is_known(const struct keyspace *keyspace, const struct command *command)
 {
-    return command_module(command) == NULL || keyspace_level(keyspace) >= command->level;
+    return (command->level < LEVEL_SMALL_COMMANDS && command_module(command) == NULL) ||
+           keyspace_level(keyspace) >= command->level;
 }
 
 /* False for a module's command that clients must take for unknown, and for NULL. */

@@ -101,10 +101,10 @@ void sender_weigh_followed(struct transfer_sender *sender, struct followed *foll
 /* Makes a followed key a dirty one. */
 void sender_start_again(struct transfer_sender *sender, struct followed *followed);
 
-/* The recorder that reports the keyspace's changes to the sender. */
 /* False: the target's feature level is too low for a value, so the sender is spoiled. */
 bool sender_check_level(struct transfer_sender *sender, const struct value *value);
 
+/* The recorder that reports the keyspace's changes to the sender. */
 struct recorder sender_make_recorder(struct transfer_sender *sender);
 
 #endif

@@ -14,7 +14,7 @@ static struct acl_user *read_user(struct slice rules, uint32_t level, bool lacks
     struct buf error = {0};
     struct acl_user *user = acl_user_create(SLICE_LITERAL("u"));
     user->names_level = level;
-    user->dialect = (struct acl_dialect){lacks_modules, level != 0};
+    user->dialect = (struct acl_dialect){.lacks_modules = lacks_modules, .drops_rules = level != 0};
     CU_ASSERT(acl_user_apply_line(user, rules, &error));
     buf_deinit(&error);
     return user;

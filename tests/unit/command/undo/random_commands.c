@@ -233,6 +233,7 @@ static const char *const common[] = {
     "JSON.CLEAR @j o.*",
     "JSON.DEL @j a\\[#::%1\\]",
     "JSON.FORGET @j \\[\"f#\",\"f#\"\\]",
+    "JSON.FORGET @j ..a",
     "RANDOMKEY",
     "OBJECT ENCODING ?",
 };
