@@ -390,7 +390,12 @@ void lend_read_listed(struct lend_scratch *scratch, struct lender *lender,
 {
     const struct command_context *run = routed->run;
     struct listed_keys *listed = &scratch->listed;
-    const size_t at = run->command->id % (sizeof(listed->samples) / sizeof(listed->samples[0]));
+    /* Only the commands that find no free sample share the last one. */
+    size_t at = 0;
+    while (at + 1 < sizeof(listed->samples) / sizeof(listed->samples[0]) &&
+           listed->samples[at].command != NULL && listed->samples[at].command != run->command) {
+        at++;
+    }
     const uint64_t id = find_answer_id(lender, routed);
     struct lend_answer answer;
     if (lend_read_as_locked(scratch, lender, routed, &answer)) {
