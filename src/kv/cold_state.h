@@ -71,7 +71,7 @@ struct part_cache {
     int64_t now_ms;
     uint64_t loads;        /* of parts, ever */
     uint64_t waited_bytes; /* that running commands had to wait for, ever */
-    /* Frees the pages of a container that loses its parts. */
+    /* Frees the pages of a container that loses its parts. NULL before part_cache_init. */
     void (*forget)(struct container_parts *parts);
 };
 

@@ -62,7 +62,9 @@ struct full_container *container_parts_release(struct container_parts *parts)
                      parts->gone_capacity * sizeof(*parts->gone) +
                      (parts->is_held ? container->bytes : 0);
     container->parts = NULL;
-    shared->cache.forget(parts);
+    if (shared->cache.forget != NULL) {
+        shared->cache.forget(parts);
+    }
     list_remove(&parts->cold.link);
     buf_deinit(&parts->cold.skipped);
     mem_free(parts->modified);

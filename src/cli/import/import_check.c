@@ -248,7 +248,8 @@ static void check_commands(struct check *check, struct slice commands)
 {
     struct import_aof aof;
     struct resp_command command;
-    struct import_rewrite rewrite = {.note = NULL};
+    struct import_rewrite rewrite = {.keeps_producers =
+                                         check->target->limits.level >= LEVEL_LATER_STREAMS};
     import_aof_begin(&aof, commands);
     while (import_aof_next(&aof, &command)) {
         const struct resp_command *sent = import_rewrite(&rewrite, &command);
