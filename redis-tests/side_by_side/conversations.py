@@ -137,6 +137,7 @@ class Talk:
         text of an error a target may name the limit."""
         heard = mask_hello(self.heard)
         heard = re.sub(rb"(-ERR Protocol error: [a-z ]+), the limit is [^\r]+", rb"\1", heard)
+        heard = re.sub(rb" (volatile|allkeys)-lrm,", b"", heard)  # Redis 7.0 lacks these policies.
         return heard, "closed" if self.is_closed else "open"
 
 

@@ -158,10 +158,11 @@ static uint64_t count_bits(struct slice text, uint64_t first, uint64_t end)
     return count;
 }
 
-/* Valkey's BITCOUNT accepts a start without an end. */
+/* Valkey's BITCOUNT accepts a start without an end. Redis 7.0's does not. */
 static bool lacks_end(const struct command_context *context)
 {
-    return context->arguments_count == 3 && !command_knows_small_options(context);
+    return context->arguments_count == 3 &&
+           (context->is_redis_7_0 || !command_knows_small_options(context));
 }
 
 /* Since Redis 7.4, an invalid range is reported before a key of the wrong type. */
