@@ -56,6 +56,9 @@ void modules_reply(struct reply *reply, const struct keyspace *keyspace)
 const struct module *command_find_module(const struct command *command)
 {
     const uint32_t bits = command_categories(command) >> COMMAND_CATEGORIES_OF_REDIS;
-    return bits == 0 ? NULL
-                     : module_type_of(VALUE_TYPE_FIRST_OF_MODULES + __builtin_ctz(bits))->module;
+    if (bits == 0) {
+        return NULL;
+    }
+    const int type = VALUE_TYPE_FIRST_OF_MODULES + __builtin_ctz(bits);
+    return module_type_of((enum value_type)type)->module;
 }

@@ -96,7 +96,7 @@ explains() { # page, text
     grep -qF -e "$2" < <(shown "$prefix/share/man/$1")
 }
 check 'an option has its range, its default and its explanation' explains man5/quorum.conf.5 \
-    'slowlog-max-len N 0 to 1000000; default: 128; CONFIG SET. Maximum number of commands that'
+    'slowlog-max-len N 0 to 1000000; default: 128; CONFIG SET; also called commandlog-slow-execution-max-len. Maximum'
 flag=$("$prefix/bin/quorum" --help | grep -e '--join ADDRESS' | tr -s ' ')
 check 'a flag is listed as --help has it' explains man1/quorum.1 "${flag# }"
 check 'a command has its usage' explains man1/quorumctl.1 'quorumctl log DIR [--from INDEX]'

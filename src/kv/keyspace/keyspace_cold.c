@@ -496,7 +496,8 @@ enum wanted keyspace_want_whole(struct keyspace *keyspace, uint32_t database,
                                 const struct item *item, enum load_rank rank)
 {
     struct container_parts *parts = item == NULL ? NULL : cold_parts_of(item);
-    if (!cold_parts_exist(parts) || parts->cold.cold_bytes > part_cache_want_bytes_max(parts)) {
+    if (parts == NULL || !cold_parts_exist(parts) ||
+        parts->cold.cold_bytes > part_cache_want_bytes_max(parts)) {
         return keyspace_want(keyspace, database, item, rank);
     }
     struct value_request request = {.rank = rank};

@@ -89,7 +89,7 @@ struct stream_group {
     int64_t entries_read;
     struct pointer_list consumers; /* by name */
     struct id_table pending;       /* struct stream_pending */
-    uint64_t released_count;       /* of those, the ones without a consumer */
+    uint32_t released_count;       /* of those, the ones without a consumer */
     uint32_t name_size;
     uint8_t name[];
 };
