@@ -11,7 +11,7 @@ import pytest
 
 from lib.cluster import Client, Cluster, Error, Follower, Node, environment, eventually
 from lib.module_values import define_index, found_keys, write_indexed
-from lib.resp import ReplyError
+from lib.resp import ReplyError, fields
 
 pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it backs up or restores")
 LATER_MS = int(time.time() + 86400) * 1000
@@ -86,6 +86,9 @@ def fill(ask):
             ask("XGROUP", "CREATE", key(f"stream{size}"), "readers", 0)
             ask("XREADGROUP", "GROUP", "readers", "one", "COUNT", 2, "STREAMS",
                 key(f"stream{size}"), ">")
+            ask("XNACK", key(f"stream{size}"), "readers", "FAIL", "IDS", 1, "1-0")
+            ask("XCFGSET", key(f"stream{size}"), "IDMP-DURATION", 86400)
+            ask("XADD", key(f"stream{size}"), "IDMP", "producer", "first", "*", "f", "v")
     for i in range(100):
         ask("SET", f"key{i}", i)
 
@@ -104,7 +107,8 @@ def read_key(node, key):
         value = dict(zip(value[::2], value[1::2]))
         times += node.ask("HPEXPIRETIME", key, "FIELDS", len(names), *names)
     elif kind == "stream":
-        value = (value, node.ask("XPENDING", key, "readers"))
+        receipts = fields(node.ask("XINFO", "STREAM", key)).get("iids-tracked")
+        value = (value, node.ask("XPENDING", key, "readers"), receipts)
     return kind, value, times
 
 
