@@ -93,7 +93,9 @@ static bool refuses_for_shards(const struct replica *replica, struct slice name,
                                char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
 {
     bool is_any_below = shard_identity_any_below_level_5(replica);
-    for (uint32_t i = 0; i < LIMIT_SHARDS && level > LEVEL_MODULE_TYPES; i++) {
+    for (uint64_t left = replica->shards->heard; left != 0 && level > LEVEL_MODULE_TYPES;
+         left &= left - 1) {
+        const uint32_t i = (uint32_t)__builtin_ctzll(left);
         const struct shard_status *status = shards_status(replica, i);
         is_any_below |=
             i != shards_state(replica)->number && status != NULL && status->level < level;

@@ -100,7 +100,8 @@ bool shard_identity_heard_at_level_5(const struct replica *replica)
 bool shard_identity_any_below_level_5(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
-    for (uint32_t i = 0; shards->catalog != NULL && i < LIMIT_SHARDS; i++) {
+    for (uint64_t left = shards->heard; left != 0; left &= left - 1) {
+        const uint32_t i = (uint32_t)__builtin_ctzll(left);
         const struct shard_status *status = shards_status(replica, i);
         if (i != shards->state.number && status != NULL && identity_known(replica, i) == NULL &&
             (!status->has_access || status->move.number != 0)) {

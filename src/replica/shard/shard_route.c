@@ -141,7 +141,8 @@ const struct shard_status *shards_status(const struct replica *replica, uint32_t
     const struct shard_contact *contact = &replica->shards->contacts[shard];
     const struct shard_catalog *catalog = replica->shards->catalog;
     /* The number of a removed shard is used again. */
-    bool is_current = contact->is_heard && catalog != NULL && catalog->shards[shard].exists &&
+    bool is_current = (replica->shards->heard >> shard & 1) != 0 && catalog != NULL &&
+                      catalog->shards[shard].exists &&
                       (shard_id_equals(&contact->id, &catalog->shards[shard].id) ||
                        shard_id_is_zero(&catalog->shards[shard].id));
     return is_current ? &contact->status : NULL;

@@ -236,7 +236,7 @@ static void keep(struct replica *replica, uint32_t shard, const struct shard_id 
         replica->eviction->is_refused_by_first = status->refuses_safe_eviction;
     }
     contact->id = *id;
-    contact->is_heard = true;
+    replica->shards->heard |= UINT64_C(1) << shard;
     contact->is_unchecked = true;
     contact->heard_ms = replica->now_ms;
 }

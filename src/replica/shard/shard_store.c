@@ -49,6 +49,7 @@ static void note_replacements(struct replica *replica)
         if (contact->replaced != replacement.generation) {
             shard_roster_deinit(&contact->status.roster);
             *contact = (struct shard_contact){.replaced = replacement.generation};
+            shards->heard &= ~(UINT64_C(1) << i);
             shards->follower.catalog_version = 0;
             shards->losses++;
         }

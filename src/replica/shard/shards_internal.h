@@ -30,7 +30,6 @@ enum {
 
 /* What this node knows about another shard, besides the catalog. */
 struct shard_contact {
-    bool is_heard;
     uint64_t heard_ms;
     uint64_t move_step_ms; /* when its status last showed a new phase or chunk of a move */
     struct shard_id id;    /* of the shard that has sent the status */
@@ -152,6 +151,7 @@ struct shards {
     uint64_t cut_us;     /* when commands were last appended */
     uint64_t due_ms;
     struct shard_contact contacts[LIMIT_SHARDS];
+    uint64_t heard; /* a bit for each shard whose contact has a status */
     struct shard_reports reports;
     struct shard_detours detours;
     struct shard_join join;
