@@ -220,6 +220,8 @@ enum {
     LEVEL_LATER_STREAMS = 7,
     /* Search has the options of Redis 8, and an index's FILTER ignores the order of its terms. */
     LEVEL_LATER_SEARCH = 7,
+    /* Time series, and the TS commands. */
+    LEVEL_TIME_SERIES = 7,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,

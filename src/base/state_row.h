@@ -71,9 +71,12 @@ enum state_row_type {
     /* As sorted sets, from LEVEL_SEARCH_TEXT on. */
     STATE_ROW_SUGGESTIONS = 28,
     STATE_ROW_LARGE_SUGGESTIONS = 29,
+    /* As blocks, from LEVEL_TIME_SERIES on. */
+    STATE_ROW_SERIES = 30,
+    STATE_ROW_LARGE_SERIES = 31,
 };
 
-#define STATE_ROW_TYPE_MAX STATE_ROW_LARGE_SUGGESTIONS
+#define STATE_ROW_TYPE_MAX STATE_ROW_LARGE_SERIES
 
 struct state_row {
     uint32_t slot;

@@ -27,6 +27,9 @@ bool modules_are_all_on(const struct keyspace *keyspace)
 
 bool module_is_listed(const struct keyspace *keyspace, const struct module *module)
 {
+    if (module->needs_redis_compat_8) {
+        return keyspace_redis_compat(keyspace) >= REDIS_COMPAT_8;
+    }
     return module->is_optional ? modules_are_all_on(keyspace)
                                : choice_of(keyspace) != JSON_CHOICE_UNSET;
 }

@@ -46,7 +46,7 @@ static inline bool command_is_offered(const struct keyspace *keyspace,
     }
     const struct module *module = command_module(command);
     return module == NULL || (module->is_optional ? modules_are_all_on(keyspace)
-                                                  : keyspace_level(keyspace) >= LEVEL_MODULE_TYPES);
+                                                  : keyspace_level(keyspace) >= command->level);
 }
 
 /* Replies "ERR unknown command ..." as command_resolve does. */

@@ -14,6 +14,8 @@ struct module {
     uint32_t version;
     uint32_t position; /* in MODULE LIST; the modules count from 0 without a gap */
     bool is_optional;  /* its commands are unknown unless json-and-search is yes */
+    bool
+        needs_redis_compat_8; /* to be listed, because programs choose their storage by that list */
 };
 
 enum { MODULE_TYPE_FIELDS_MAX = 5 };

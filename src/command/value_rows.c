@@ -35,6 +35,7 @@ extern const struct module_type count_min_module_type;
 extern const struct module_type top_k_module_type;
 extern const struct module_type t_digest_module_type;
 extern const struct module_type suggestions_module_type;
+extern const struct module_type series_module_type;
 
 /* The columns that all types in blocks (kv/block/blocks.h) share. */
 #define IN_BLOCKS                                                                                  \
@@ -125,6 +126,8 @@ const struct value_operations value_operations_rows[VALUE_TYPE_COUNT] = {
                                 .large_encoding = VALUE_ENCODING_SKIPLIST,
                                 .element_work = 4,
                                 .apply_operation = apply_member_operation},
+    [VALUE_TYPE_SERIES] = {IN_BLOCKS, .level = LEVEL_TIME_SERIES,
+                           .module_type = &series_module_type, .codec_steps = 4},
 };
 
 bool value_fits_level(const struct container *container, uint32_t level)

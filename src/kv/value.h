@@ -26,7 +26,8 @@
     X(VALUE_TYPE_CMS, "CMSk-TYPE")                                                                 \
     X(VALUE_TYPE_TOP_K, "TopK-TYPE")                                                               \
     X(VALUE_TYPE_T_DIGEST, "TDIS-TYPE")                                                            \
-    X(VALUE_TYPE_SUGGESTIONS, "trietype0")
+    X(VALUE_TYPE_SUGGESTIONS, "trietype0")                                                         \
+    X(VALUE_TYPE_SERIES, "TSDB-TYPE")
 
 #define VALUE_TYPE_ENUM_ROW(type, name) type,
 enum value_type { VALUE_TYPE_TABLE(VALUE_TYPE_ENUM_ROW) VALUE_TYPE_COUNT };

@@ -136,6 +136,16 @@ static bool is_left_out(struct reply *reply, size_t offset, size_t size)
     return reply->is_cut;
 }
 
+void reply_encoded(struct reply *reply, struct slice encoded)
+{
+    const uint64_t omitted_bytes = reply->omitted_bytes;
+    if (is_left_out(reply, buf_size(reply->out), encoded.size)) {
+        reply->omitted_bytes = omitted_bytes + encoded.size;
+    } else {
+        buf_append_slice(reply->out, encoded);
+    }
+}
+
 /* Not inlined, so that reply_bulk needs no stack frame. */
 __attribute__((noinline)) static void append_any_bulk(struct reply *reply, struct slice bytes)
 {

@@ -56,6 +56,9 @@ void reply_bulk_end(struct reply *reply, size_t begin);
 void reply_bulk_string(struct reply *reply, const char *text);
 void reply_bulk_integer(struct reply *reply, int64_t value);
 
+/* A whole reply in the right protocol, which counts as one string and is left out like one. */
+void reply_encoded(struct reply *reply, struct slice encoded);
+
 /* A double as Redis 7.0 prints it: RESP3 ",x", RESP2 a bulk string of the same digits. */
 void reply_double(struct reply *reply, double value);
 /* A double with the digits of Redis 7.4 and Valkey. */

@@ -29,6 +29,7 @@
 #include "command/table/commands_scripting.h"
 #include "command/table/commands_search.h"
 #include "command/table/commands_search_results.h"
+#include "command/table/commands_series.h"
 #include "command/table/commands_server.h"
 #include "command/table/commands_set.h"
 #include "command/table/commands_sketches.h"

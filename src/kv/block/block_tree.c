@@ -4,19 +4,30 @@
 #include "base/cell.h"
 #include "base/min_max.h"
 
-#define NODE_BYTES (BLOCK_TREE_NODE_ENTRIES * sizeof(struct block_entry))
+enum { SHORT_NODE_BITS = 3 };
 
-static struct block_entry *create_node(uint64_t *memory)
+/* In these functions, bits are those that a node covers, or those of its tree. */
+static uint32_t node_entries(uint32_t bits)
 {
-    *memory += cell_size(NODE_BYTES);
-    return cell_alloc_zeroed(NODE_BYTES);
+    return 1u << min_u32(bits, BLOCK_TREE_NODE_BITS);
 }
 
-static void free_node(struct block_entry *node, uint64_t *memory)
+static size_t node_bytes(uint32_t bits)
+{
+    return node_entries(bits) * sizeof(struct block_entry);
+}
+
+static struct block_entry *create_node(uint32_t bits, uint64_t *memory)
+{
+    *memory += cell_size(node_bytes(bits));
+    return cell_alloc_zeroed(node_bytes(bits));
+}
+
+static void free_node(struct block_entry *node, uint32_t bits, uint64_t *memory)
 {
     if (node != NULL) {
-        *memory -= cell_size(NODE_BYTES);
-        cell_free(node, NODE_BYTES);
+        *memory -= cell_size(node_bytes(bits));
+        cell_free(node, node_bytes(bits));
     }
 }
 
@@ -37,19 +48,35 @@ uint32_t block_tree_seek(const struct block_tree *tree, uint32_t number, bool ha
     return number;
 }
 
+static void raise_root(struct block_tree *tree, uint64_t *memory)
+{
+    struct block_entry *root = &tree->root;
+    const uint32_t bits = tree->bits;
+    tree->bits = bits == 0                 ? SHORT_NODE_BITS
+                 : bits == SHORT_NODE_BITS ? BLOCK_TREE_NODE_BITS
+                                           : bits + BLOCK_TREE_NODE_BITS;
+    if (root->size == 0) {
+        return;
+    }
+    struct block_entry *node = create_node(tree->bits, memory);
+    if (bits == SHORT_NODE_BITS) {
+        memcpy(node, root->node, node_bytes(bits));
+        free_node(root->node, bits, memory);
+    } else {
+        node[0] = *root;
+    }
+    *root = (struct block_entry){.node = node, .size = bits == 0 ? 1 : root->size};
+}
+
 struct block_entry *block_tree_add(struct block_tree *tree, uint32_t number, uint64_t *memory)
 {
     struct block_entry *entry = &tree->root;
-    for (; number >> tree->bits > 0; tree->bits += BLOCK_TREE_NODE_BITS) {
-        if (entry->size > 0) {
-            struct block_entry *node = create_node(memory);
-            node[0] = *entry;
-            *entry = (struct block_entry){.node = node, .size = tree->bits == 0 ? 1 : entry->size};
-        }
+    while (number >> tree->bits > 0) {
+        raise_root(tree, memory);
     }
     for (uint32_t bits = tree->bits; bits > 0; entry = block_entry_child(entry, number, &bits)) {
         if (entry->size++ == 0) {
-            entry->node = create_node(memory);
+            entry->node = create_node(bits, memory);
         }
     }
     tree->end = max_u32(tree->end, number + 1);
@@ -63,8 +90,8 @@ static uint32_t find_end(const struct block_tree *tree)
         return 0;
     }
     uint32_t last = 0;
-    for (uint32_t bits = tree->bits; bits > 0; bits -= BLOCK_TREE_NODE_BITS) {
-        uint32_t index = BLOCK_TREE_NODE_ENTRIES - 1;
+    for (uint32_t bits = tree->bits; bits > 0; bits -= min_u32(bits, BLOCK_TREE_NODE_BITS)) {
+        uint32_t index = node_entries(bits) - 1;
         while (entry->node[index].size == 0) {
             index--;
         }
@@ -77,12 +104,13 @@ static uint32_t find_end(const struct block_tree *tree)
 /* Removes the top levels that the highest number does not need. */
 static void lower_root(struct block_tree *tree, uint64_t *memory)
 {
-    while (tree->bits > 0 && tree->end <= 1u << (tree->bits - BLOCK_TREE_NODE_BITS)) {
-        tree->bits -= BLOCK_TREE_NODE_BITS;
+    while (tree->bits > 0 && tree->end <= (1u << tree->bits) / node_entries(tree->bits)) {
+        const uint32_t bits = tree->bits;
+        tree->bits -= min_u32(bits, BLOCK_TREE_NODE_BITS);
         if (tree->root.size > 0) {
             struct block_entry *node = tree->root.node;
             tree->root = node[0];
-            free_node(node, memory);
+            free_node(node, bits, memory);
         }
     }
 }
@@ -94,11 +122,11 @@ void block_tree_remove(struct block_tree *tree, uint32_t number, uint64_t *memor
     for (uint32_t bits = tree->bits; bits > 0;) {
         struct block_entry *node = --entry->size == 0 ? entry->node : NULL;
         entry = block_entry_child(entry, number, &bits);
-        free_node(emptied, memory);
+        free_node(emptied, tree->bits, memory);
         emptied = node;
     }
     entry->size = 0;
-    free_node(emptied, memory);
+    free_node(emptied, tree->bits, memory);
     if (number + 1 == tree->end) {
         tree->end = find_end(tree);
         lower_root(tree, memory);
@@ -109,7 +137,7 @@ uint32_t block_tree_compact(struct block_tree *tree, uint32_t number)
 {
     struct block_entry *entry = &tree->root;
     for (uint32_t bits = tree->bits; bits > 0; entry = block_entry_child(entry, number, &bits)) {
-        entry->node = cell_compact(entry->node, NODE_BYTES);
+        entry->node = cell_compact(entry->node, node_bytes(bits));
     }
     entry->bytes = cell_compact(entry->bytes, entry->size);
     return entry->size;

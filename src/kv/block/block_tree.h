@@ -1,7 +1,8 @@
 /* block_tree.h -- a radix tree that finds a block by its number. Private to blocks.h.
  *
  * Only nodes that lead to a block exist, so a high number takes little memory and a gap little
- * time. A tree that has only block 0 has no node. Zeroed memory is an empty tree.
+ * time. A tree that has only block 0 has no node, and one with a few low numbers has a short node.
+ * Zeroed memory is an empty tree.
  */
 #ifndef QUORUM_KV_BLOCK_BLOCK_TREE_H
 #define QUORUM_KV_BLOCK_BLOCK_TREE_H
@@ -32,7 +33,7 @@ struct block_tree {
 static inline struct block_entry *block_entry_child(const struct block_entry *entry,
                                                     uint32_t number, uint32_t *bits)
 {
-    *bits -= BLOCK_TREE_NODE_BITS;
+    *bits -= *bits < BLOCK_TREE_NODE_BITS ? *bits : BLOCK_TREE_NODE_BITS;
     return &entry->node[(number >> *bits) % BLOCK_TREE_NODE_ENTRIES];
 }
 

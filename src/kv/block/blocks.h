@@ -27,6 +27,8 @@ enum {
     /* A container that has only block 0, of at most this size, rests in one allocation. */
     BLOCKS_PACK_BYTES_MAX = 4096,
     BLOCKS_ZEROS_BYTES = 4096,
+    /* In a time series, the first byte of the blocks after block 0 that may leave memory. */
+    BLOCK_MAY_BE_COLD = 1,
 };
 
 struct blocks {

@@ -71,6 +71,7 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_T_DIGEST] = TYPE_IN_BLOCKS(STATE_ROW_T_DIGEST, STATE_ROW_LARGE_T_DIGEST, NULL),
     [VALUE_TYPE_SUGGESTIONS] = {IN_SORTED_SET, .row = STATE_ROW_SUGGESTIONS,
                                 .large_row = STATE_ROW_LARGE_SUGGESTIONS},
+    [VALUE_TYPE_SERIES] = TYPE_IN_BLOCKS(STATE_ROW_SERIES, STATE_ROW_LARGE_SERIES, NULL),
 };
 
 enum value_type container_type_of_row(enum state_row_type row)

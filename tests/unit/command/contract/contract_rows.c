@@ -40,4 +40,9 @@ const struct contract_row contract_rows[VALUE_TYPE_COUNT] = {
          "FT.SUGADD @ A# 1 PAYLOAD ~;FT.SUGADD @ b~ #;FT.SUGADD @ c# 2", 600,
          "FT.SUGADD @ a 0.1 INCR;FT.SUGADD @ x# 1;FT.SUGADD @ Y# # PAYLOAD ~;"
          "FT.SUGADD @ Y# -# INCR;FT.SUGDEL @ x#"},
+    [VALUE_TYPE_SERIES] =
+        {"TS.ADD @ 0 1 DUPLICATE_POLICY SUM LABELS room 1",
+         "TS.CREATE @ DUPLICATE_POLICY SUM LABELS room 1",
+         "TS.MADD @ #10 0.#1 @ #20 -#.7 @ #31 #e90 @ #50 0.3# @ #79 -#e-9 @ #80 #.3", 5000,
+         "TS.ADD @ 5 #;TS.MADD @ #98 1 @ #99 2;TS.DEL @ #99 #99"},
 };
