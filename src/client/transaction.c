@@ -214,7 +214,7 @@ static const char *gather(struct session *session, const struct command *command
     }
     transaction->commands_count++;
     transaction->flags |= flags;
-    transaction->has_searches |= command_searches(command);
+    transaction->has_searches |= command_searches(command) || command_is_label_query(command);
     transaction->uses_indexes |= command_searches(command) || command_names_index_and_keys(command);
     transaction->changes_indexes |=
         ft_changes_catalog(command) || command_replaces_database(command);

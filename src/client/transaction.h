@@ -34,7 +34,7 @@ struct transaction {
     bool is_open;          /* after MULTI */
     bool is_aborted;       /* a command of it was refused: EXEC will be, too */
     bool is_unsettling;    /* a command of it may change how later commands are dispatched */
-    bool has_searches;     /* command_searches is true of one of its commands */
+    bool has_searches;     /* one of its commands searches, or is a label query */
     bool uses_indexes;     /* one of them searches, or names an index as FT.ADD does */
     bool changes_indexes;  /* one of them changes a definition, or flushes or swaps a database */
     bool flushes;          /* one of them flushes or swaps a database */

@@ -11,6 +11,18 @@ static inline bool command_is_query(const struct command *command)
     return command->merge == MERGE_SEARCH;
 }
 
+/* TS.MRANGE and related commands. They use no index, but need all shards too. */
+static inline bool command_is_label_query(const struct command *command)
+{
+    return command->merge == MERGE_LABELS;
+}
+
+/* Whether all shards answer a command for a cluster client too. */
+static inline bool command_queries_all_shards(const struct command *command)
+{
+    return command_is_query(command) || command_is_label_query(command);
+}
+
 /* Only the client's node has the cursor. FT.CURSOR READ may leave a job too. */
 static inline bool command_uses_cursor(const struct command *command)
 {

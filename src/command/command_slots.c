@@ -2,6 +2,7 @@
 #include "command/command_slots.h"
 
 #include "base/number.h"
+#include "command/command_search.h"
 #include "kv/keyspace/keyspace_slots.h"
 
 /* Scripts are frequent, so their key specification is not parsed for every call. */
@@ -81,5 +82,5 @@ bool command_concerns_all_keys(const struct command *command)
 {
     return command_replaces_database(command) || command->id == COMMAND_KEYS ||
            command->id == COMMAND_SCAN || command->id == COMMAND_DBSIZE ||
-           command->id == COMMAND_RANDOMKEY;
+           command->id == COMMAND_RANDOMKEY || command_is_label_query(command);
 }

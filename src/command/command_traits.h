@@ -39,6 +39,7 @@ enum merge {
     MERGE_SCAN,
     MERGE_SESSION, /* CLIENT SESSION */
     MERGE_SEARCH,  /* search/search_node.h */
+    MERGE_LABELS,  /* series/label_merge.h */
 };
 
 /* When a command is taken while earlier ones are unanswered (client/request/pipeline.h). */

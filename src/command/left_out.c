@@ -34,6 +34,9 @@ static const struct left_out {
     {"bitrangeintarray", NULL, "Roaring bitmaps; use BITPOS on an ordinary bitmap"},
     {"ft.spellcheck ft.dictadd ft.dictdel ft.dictdump", NULL,
      "spelling; search for %word%, or use FT.SUGGET with FUZZY"},
+    {"ts.read", NULL, "TS.READ; poll with TS.RANGE, starting after the last timestamp"},
+    {"ts.nrange ts.nrevrange", NULL,
+     "ranges that join series by time; use TS.MRANGE, or TS.RANGE for each key"},
     {"json.set", "fpha", "the option FPHA; omit it, and numbers keep 64 bits"},
     {"cms.initbydim cms.initbyprob", "cell_size", "the option CELL_SIZE; omit it"},
     /* Redis and Valkey */

@@ -57,6 +57,7 @@ struct container_type {
     enum state_row_type row;       /* of a key that is stored with its elements */
     enum state_row_type large_row; /* of a key whose container has parts */
     enum prefetched_argument prefetched;
+    bool has_labels; /* queries find its keys by their labels: keyspace/keyspace_labeled.h */
 
     /* Prices, which are replicated behaviour: roughly the memory of an element besides its text,
      * and the steps that adding, changing or removing an element costs. */

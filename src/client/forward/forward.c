@@ -88,7 +88,8 @@ bool forward_takes(const struct session *session, const struct command *command,
     if (command->across == ACROSS_FIRST_SHARD) { /* also for a cluster client */
         return definitions_are_shared(session->executor->replica) || forward_is_on(session);
     }
-    if (command_is_query(command) || transaction_searches(session->transaction, command)) {
+    if (command_queries_all_shards(command) ||
+        transaction_searches(session->transaction, command)) {
         return forward_searches(session);
     }
     if (command_uses_cursor(command)) {
@@ -242,7 +243,7 @@ void forward_push(struct session *session, const struct admitted *given,
     }
     logged.database |= forward_is_wanted(session) ? 0 : BATCH_IS_FOR_SHARD;
     item.is_confined = !forward_is_wanted(session) && !item.has_searches &&
-                       met_locks_confine(session) &&
+                       !command_is_label_query(command) && met_locks_confine(session) &&
                        !names_cursor(session, command, given->arguments, given->arguments_count);
     struct slice words[EXEC_ARGUMENTS];
     struct buf watches = {0};

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "client/auth/identity.h"
 #include "command/search/search_node.h"
+#include "command/series/label_merge.h"
 #include "replica/shard/definitions.h"
 
 enum { SPARE_RUNS_MAX = 256 };
@@ -108,6 +109,7 @@ void run_destroy(struct run *run)
     calls_close(run->keeping);
     definitions_end_request(run->definitions.change);
     run_end_search(run);
+    label_merge_destroy(run->label_merge);
     list_remove(&run->link);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
         free_run(run);
@@ -137,13 +139,13 @@ void run_enter(struct run *run, enum run_phase phase)
     static const uint32_t next[PHASE_OVER + 1] = {
         [PHASE_PLAN] = TO(DIRECT) | TO(READ) | TO(PROBE) | TO(LOCK) | TO(RECORD) | TO(SEARCH) |
                        TO(JOINT) | TO(GUEST) | TO(FROZEN),
-        [PHASE_DIRECT] = TO(RECORD) | TO(KEEP),
+        [PHASE_DIRECT] = TO(RECORD) | TO(KEEP) | TO(MERGE),
         [PHASE_READ] = TO(RECHECK) | TO(STEP) | TO(SEARCH),
         [PHASE_RECHECK] = TO(SEARCH),
         [PHASE_PROBE] = TO(LOCK),
         [PHASE_LOCK] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),
         [PHASE_STEP] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),
-        [PHASE_DECIDE] = TO(DECIDE) | TO(FINISH) | TO(RECORD),
+        [PHASE_DECIDE] = TO(DECIDE) | TO(FINISH) | TO(RECORD) | TO(MERGE),
         [PHASE_FINISH] = TO(KEEP),
         [PHASE_SEARCH] = TO(MERGE),
         [PHASE_MERGE] = TO(STEP) | TO(SEARCH) | TO(DECIDE),

@@ -19,6 +19,7 @@
 #include "client/forward/run_commit.h"
 #include "client/forward/run_lend.h"
 #include "client/forward/run_search.h"
+#include "command/series/label_merge.h"
 #include "wire/reply_reader.h"
 
 static enum run_progress advance(struct run *run)
@@ -67,6 +68,20 @@ static void fail(struct run *run, const struct call_answer *answer, uint32_t sha
     }
 }
 
+/* Grouping many samples takes long, so the merge continues in later turns. */
+static void merge_labels(struct run *run)
+{
+    enum { TURN_US = 2000 };
+    const uint64_t end_us = executor_clock_us(run->session->executor) + TURN_US;
+    struct reply reply = {.out = &run->reply, .protocol = run_step_at(run, 0)->protocol};
+    while (label_merge_step(run->label_merge, &reply) > 0) {
+        if (executor_clock_us(run->session->executor) >= end_us) {
+            return;
+        }
+    }
+    run_end_item(run, REQUEST_RAN);
+}
+
 /* All shares have run. */
 static void complete(struct run *run)
 {
@@ -81,6 +96,11 @@ static void complete(struct run *run)
     }
     bool was_known = run->has_reply;
     if (!was_known && !run_make_reply(run)) {
+        return;
+    }
+    if (run->label_merge != NULL) {
+        run_enter(run, PHASE_MERGE);
+        merge_labels(run);
         return;
     }
     if (run->has_number && !was_known) {
@@ -441,6 +461,10 @@ static void after_frozen(struct run *run)
 
 void run_continue_search(struct run *run)
 {
+    if (run->label_merge != NULL) {
+        merge_labels(run);
+        return;
+    }
     const enum search_progress progress = run_search_advance(run);
     if (progress == SEARCH_WAITS) {
         return;

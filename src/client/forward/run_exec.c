@@ -75,8 +75,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
             survey.home = calls_find_owner(run->replica, hash_slot(key));
         }
         survey.place = run_join_places(survey.place, place);
-        survey.needs_lending |=
-            (place == PLACE_SEVERAL && part->across != ACROSS_SPLIT) || command_is_query(part);
+        survey.needs_lending |= (place == PLACE_SEVERAL && part->across != ACROSS_SPLIT) ||
+                                command_queries_all_shards(part);
         survey.has_definitions |=
             definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD;
         survey.needs_first |= run_define_needs_first(run, part);

@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "command/across/across.h"
 #include "command/admin/retry_store.h"
+#include "command/series/label_merge.h"
 #include "replica/shard/shard_identity.h"
 #include "wire/reply_reader.h"
 
@@ -90,6 +91,8 @@ bool run_merge(struct run *run, const struct step *step, struct reply *reply)
     }
     if (is_whole && step->merge == MERGE_SESSION) {
         merge_sessions(run, &pieces, step->number, reply);
+    } else if (is_whole && step->merge == MERGE_LABELS) { /* it is alone in its run */
+        run->label_merge = label_merge_create(pieces.replies, pieces.count);
     } else if (is_whole) {
         across_merge(&pieces, reply);
     }

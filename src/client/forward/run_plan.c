@@ -10,6 +10,7 @@
 #include "client/scripting/remote_scripts.h"
 #include "command/acl/acl_user.h"
 #include "command/across/across.h"
+#include "command/command_search.h"
 #include "replica/apply/run.h"
 #include "replica/shard/shard_identity.h"
 
@@ -39,7 +40,8 @@ static void plan_command(struct run *run, const struct command *command,
     run->is_read = command->class == COMMAND_CLASS_READ;
     run->claims_all = run_concerns_all_shards(run, command, arguments);
     run->planning.walks_keys = command->across == ACROSS_ALL_SHARDS && run_is_confined(run);
-    run->planning.needs_user = command->id == COMMAND_CLIENT_SESSION;
+    run->planning.needs_user =
+        command->id == COMMAND_CLIENT_SESSION || command_is_label_query(command);
     run_choose_form(run, command->across != ACROSS_ALL_SHARDS);
     if (command->across == ACROSS_ALL_SHARDS || command->across == ACROSS_SPLIT) {
         run->is_unmetered = !run->is_read;

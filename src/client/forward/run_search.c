@@ -575,7 +575,7 @@ enum search_progress run_search_advance(struct run *run)
 
 void run_search_await(const struct run *run)
 {
-    if (run->search->job != NULL && !search_job_is_done(run->search->job)) {
+    if (run->search != NULL && run->search->job != NULL && !search_job_is_done(run->search->job)) {
         forward_await(run->session, QUEUE_QUERY, 0);
     } else { /* The merge has used up its time in this turn. */
         forward_delay(run->session, 1);

@@ -262,6 +262,7 @@ struct run {
     struct open_call *decision;
     struct open_call *keeping; /* apart from decision, whose answer the home's share still uses */
     struct search_round *search;
+    struct label_merge *label_merge; /* of a label query, which borrows the shares' replies */
     uint64_t token;
     int64_t time_ms;           /* at which the last of its keys was locked */
     enum call_outcome refusal; /* CALL_DONE: there was none */

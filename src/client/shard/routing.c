@@ -84,7 +84,7 @@ void routing_describe(const struct executor *executor, const struct session *ses
 
 bool routing_lacks_documents(const struct session *session, const struct command *command)
 {
-    return command_is_query(command) && session->routing != FORWARD_NEVER &&
+    return command_queries_all_shards(command) && session->routing != FORWARD_NEVER &&
            !keyspace_serves_all(replica_keyspace(session->executor->replica));
 }
 
@@ -265,7 +265,7 @@ static bool needs_membership(const struct session *session, const struct command
         command_concerns_all_keys(command) || command_has(command, TRAIT_SPANS_SHARDS);
     /* A script without keys can still write one, and a shard with keys never joins. */
     return command_runs_script(command) ||
-           (command_is_query(command) && session->routing != FORWARD_NEVER) ||
+           (command_queries_all_shards(command) && session->routing != FORWARD_NEVER) ||
            (is_always && session->kind != SESSION_SENTINEL) ||
            (is_if_plain && forward_is_wanted(session));
 }

@@ -68,6 +68,7 @@ static const struct {
     {"lmovem", LEVEL_SMALL_COMMANDS},
     {"sdiffcard", LEVEL_SMALL_COMMANDS},
     {"sunioncard", LEVEL_SMALL_COMMANDS},
+    {"ts.querylabels", LEVEL_TIME_SERIES},
 };
 
 /* What Redis 8.12 and Valkey 9.2 have besides the commands of left_out.h. */
@@ -75,8 +76,7 @@ static bool is_other_name(struct slice name)
 {
     static const char *const others[] = {"@pathhash",        "ft._aliasaddifnx", "ft._aliasdelifx",
                                          "ft._alterifnx",    "ft._createifnx",   "ft._dropifx",
-                                         "ft._dropindexifx", "ft.safeadd",       "ts.nrange",
-                                         "ts.nrevrange",     "ts.querylabels",   "ts.read"};
+                                         "ft._dropindexifx", "ft.safeadd"};
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
         if (slice_is_word(name, others[i])) {
             return true;

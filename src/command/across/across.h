@@ -47,7 +47,7 @@ uint32_t across_cut(const struct command_context *given, const struct across_lay
 /* ---- across_merge.c ---- */
 
 struct across_pieces {
-    enum merge merge;      /* not MERGE_SESSION */
+    enum merge merge;      /* not MERGE_SESSION or MERGE_LABELS */
     struct slice *replies; /* which are used up */
     size_t count;
     /* MERGE_RANDOM: each shard has answered with a key, and then with its number of keys. */

@@ -115,6 +115,7 @@ void across_merge(const struct across_pieces *pieces, struct reply *reply)
     case MERGE_LOCAL:
     case MERGE_SESSION:
     case MERGE_SEARCH:
+    case MERGE_LABELS:
     case MERGE_FIRST:
         buf_append_slice(reply->out, pieces->replies[0]);
         return;

@@ -99,6 +99,54 @@ COMMAND(TS_MADD, "ts.madd", WRITE, handle_ts_madd, -4, 1, -1, 3, WR | OOM,
         .key_specs = "RW/access/update@1:-1:3",
         .syntax = "(samples=key@0 timestamp value:double)...",
         .summary = "Adds samples to existing time series.")
+COMMAND(TS_MGET, "ts.mget", READ, handle_ts_mget, -3, 0, 0, 0, RD,
+        .across = ACROSS_ALL_SHARDS, .merge = MERGE_LABELS, .may_take_long = true,
+        .level = LEVEL_TIME_SERIES,
+        .since = "1.0.0", .group = "timeseries", .categories = "timeseries",
+        .complexity = "O(S), S being all time series of the database.",
+        .tips = "dont_cache",
+        .syntax = "[LATEST] [WITHLABELS] [SELECTED_LABELS selected...] FILTER filterExpr...",
+        .summary = "Returns the newest sample of each time series whose labels match.")
+COMMAND(TS_MRANGE, "ts.mrange", READ, handle_ts_mrange, -4, 0, 0, 0, RD,
+        .across = ACROSS_ALL_SHARDS, .merge = MERGE_LABELS, .may_take_long = true,
+        .level = LEVEL_TIME_SERIES,
+        .since = "1.0.0", .group = "timeseries", .categories = "timeseries",
+        .complexity = "O(S+N), S being all time series of the database and N the samples read.",
+        .tips = "dont_cache",
+        .syntax = "fromTimestamp toTimestamp [LATEST] [FILTER_BY_TS timestamp:integer...] "
+                  "[values=FILTER_BY_VALUE min:double max:double] [WITHLABELS] [SELECTED_LABELS "
+                  "selected...] [COUNT count:integer] [ALIGN align] [aggregation=AGGREGATION "
+                  "aggregators bucketDuration:integer [BUCKETTIMESTAMP bt] [EMPTY]] [EXCLUDEEMPTY] "
+                  "FILTER filterExpr... [groupby=GROUPBY label REDUCE reducer]",
+        .summary = "Returns a range of each time series whose labels match, the oldest first.")
+COMMAND(TS_MREVRANGE, "ts.mrevrange", READ, handle_ts_mrange, -4, 0, 0, 0, RD,
+        .across = ACROSS_ALL_SHARDS, .merge = MERGE_LABELS, .may_take_long = true,
+        .level = LEVEL_TIME_SERIES,
+        .since = "1.4.0", .group = "timeseries", .categories = "timeseries",
+        .complexity = "O(S+N), S being all time series of the database and N the samples read.",
+        .tips = "dont_cache",
+        .syntax = "fromTimestamp toTimestamp [LATEST] [FILTER_BY_TS timestamp:integer...] "
+                  "[values=FILTER_BY_VALUE min:double max:double] [WITHLABELS] [SELECTED_LABELS "
+                  "selected...] [COUNT count:integer] [ALIGN align] [aggregation=AGGREGATION "
+                  "aggregators bucketDuration:integer [BUCKETTIMESTAMP bt] [EMPTY]] [EXCLUDEEMPTY] "
+                  "FILTER filterExpr... [groupby=GROUPBY label REDUCE reducer]",
+        .summary = "Returns a range of each time series whose labels match, the newest first.")
+COMMAND(TS_QUERYINDEX, "ts.queryindex", READ, handle_ts_queryindex, -2, 0, 0, 0, RD,
+        .across = ACROSS_ALL_SHARDS, .merge = MERGE_LABELS, .may_take_long = true,
+        .level = LEVEL_TIME_SERIES,
+        .since = "1.0.0", .group = "timeseries", .categories = "timeseries",
+        .complexity = "O(S), S being all time series of the database.",
+        .tips = "dont_cache",
+        .syntax = "filterExpr...",
+        .summary = "Lists the time series whose labels match.")
+COMMAND(TS_QUERYLABELS, "ts.querylabels", READ, handle_ts_querylabels, -2, 0, 0, 0, RD,
+        .across = ACROSS_ALL_SHARDS, .merge = MERGE_LABELS, .may_take_long = true,
+        .level = LEVEL_TIME_SERIES,
+        .since = "8.10.0", .group = "timeseries", .categories = "timeseries",
+        .complexity = "O(S), S being all time series of the database.",
+        .tips = "dont_cache",
+        .syntax = "(subtype=LABELS|VALUES label) [FILTER filterExpr...]",
+        .summary = "Lists the labels of time series, or the values of one label.")
 COMMAND(TS_RANGE, "ts.range", READ, handle_ts_range, -4, 1, 1, 1, RD,
         .may_take_long = true, .level = LEVEL_TIME_SERIES,
         .since = "1.0.0", .group = "timeseries", .categories = "timeseries",

@@ -40,6 +40,7 @@ static void discard_all(struct keyspace *keyspace)
         dict_clear(&keyspace->databases[i].dict);
         expiry_heap_clear(&keyspace->databases[i].expiries);
         keyspace_forget_fields(keyspace, &keyspace->databases[i]);
+        keyspace_forget_labeled(keyspace, &keyspace->databases[i]);
         keyspace_clear_tally(&keyspace->databases[i]);
     }
     keyspace_snapshot_deinit(keyspace);
@@ -233,6 +234,7 @@ struct item *keyspace_take(struct keyspace *keyspace, const struct spot *spot)
 {
     struct item *item = *spot->link;
     keyspace_unwatch_fields(keyspace, spot->database, item);
+    keyspace_note_labeled(keyspace, spot->database, item, false);
     if (item->is_volatile) {
         expiry_heap_remove(&spot->database->expiries, item);
     }
@@ -427,7 +429,7 @@ void keyspace_get_stats(const struct keyspace *keyspace, struct keyspace_stats *
         const struct database *database = &keyspace->databases[i];
         out->memory_bytes += dict_memory(&database->dict);
         out->memory_bytes += expiry_heap_memory(&database->expiries);
-        out->memory_bytes += keyspace_fields_memory(database);
+        out->memory_bytes += keyspace_fields_memory(database) + keyspace_labeled_memory(database);
     }
 }
 

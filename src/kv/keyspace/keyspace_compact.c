@@ -9,7 +9,15 @@
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/types/container_types.h"
 
-enum stage { STAGE_KEYS, STAGE_REMOVED, STAGE_LEAVING, STAGE_EXPIRIES, STAGE_TIMED, STAGES };
+enum stage {
+    STAGE_KEYS,
+    STAGE_REMOVED,
+    STAGE_LEAVING,
+    STAGE_EXPIRIES,
+    STAGE_TIMED,
+    STAGE_LABELED,
+    STAGES
+};
 
 static void move_item(struct database *database, struct item **link)
 {
@@ -103,11 +111,15 @@ static bool compact_stage(struct compact_walk *walk, struct database *database, 
         walk->cursor = expiry_heap_compact(&database->expiries, walk->cursor, budget);
         return walk->cursor == 0;
     case STAGE_TIMED:
-        if (database->timed == NULL) {
+    case STAGE_LABELED: {
+        struct container **keys =
+            walk->stage == STAGE_TIMED ? &database->timed : &database->labeled;
+        if (*keys == NULL) {
             return true;
         }
-        database->timed = compact_container(walk, database->timed, budget);
+        *keys = compact_container(walk, *keys, budget);
         return walk->cursor == 0;
+    }
     case STAGES:
         break;
     }

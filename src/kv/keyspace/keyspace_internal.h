@@ -103,6 +103,7 @@ struct database {
     uint64_t data_bytes;         /* its share of keyspace_data_bytes */
     struct expiry_heap expiries; /* exactly the volatile items of dict */
     struct container *timed;     /* hashes with fields that expire: keyspace_fields.h; or NULL */
+    struct container *labeled;   /* keyspace_labeled.h; or NULL */
     struct removed_keys removed; /* since the last snapshot began: for the next one */
     struct removed_keys leaving; /* those of the running snapshot, unchanged until it ends */
     struct walk leaving_walk;
@@ -242,6 +243,24 @@ static inline void keyspace_tally(struct keyspace *keyspace, struct database *da
     if (keyspace->slots.is_counting) {
         keyspace_tally_item(keyspace, database, item, change);
     }
+}
+
+/* For keyspace_labeled.h: an item enters or leaves a database, or the database loses all keys. */
+void keyspace_change_labeled(struct keyspace *keyspace, struct database *database, struct slice key,
+                             bool is_added);
+void keyspace_forget_labeled(struct keyspace *keyspace, struct database *database);
+
+static inline void keyspace_note_labeled(struct keyspace *keyspace, struct database *database,
+                                         const struct item *item, bool is_added)
+{
+    if (container_types[item->type].has_labels) {
+        keyspace_change_labeled(keyspace, database, item_key(item), is_added);
+    }
+}
+
+static inline uint64_t keyspace_labeled_memory(const struct database *database)
+{
+    return database->labeled == NULL ? 0 : container_memory(database->labeled);
 }
 
 /* The database loses all its keys. */

@@ -67,7 +67,7 @@ uint64_t keyspace_lasting_bytes(const struct keyspace *keyspace)
         bytes += database->memory.item_bytes;
         bytes += dict_lasting_memory(&database->dict);
         bytes += expiry_heap_memory(&database->expiries);
-        bytes += keyspace_fields_memory(database);
+        bytes += keyspace_fields_memory(database) + keyspace_labeled_memory(database);
     }
     return bytes - keyspace_budgeted_retry_memory(keyspace);
 }
@@ -103,6 +103,9 @@ uint64_t keyspace_key_memory(const struct keyspace *keyspace, uint32_t database,
     }
     if (item_is_timed(item)) {
         bytes += keyspace_fields_memory(home) / container_count(home->timed);
+    }
+    if (container_types[item->type].has_labels) {
+        bytes += keyspace_labeled_memory(home) / container_count(home->labeled);
     }
     return bytes;
 }

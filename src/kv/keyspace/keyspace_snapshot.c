@@ -202,6 +202,7 @@ void keyspace_clear_tables(struct keyspace *keyspace, struct database *database)
     expiry_heap_clear(&database->expiries);
     keyspace_clear_tally(database);
     keyspace_forget_fields(keyspace, database);
+    keyspace_forget_labeled(keyspace, database);
     clear_removed(&database->removed);
     changed_map_deinit(&database->changed);
     if (snapshot->is_merging || (database->walk.is_done && database->leaving_walk.is_done)) {

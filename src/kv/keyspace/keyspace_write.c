@@ -32,6 +32,7 @@ void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct 
         expiry_heap_add(&spot->database->expiries, item, expiry_ms);
     }
     keyspace_watch_fields(keyspace, spot->database, item);
+    keyspace_note_labeled(keyspace, spot->database, item, true);
     keyspace_count_item(keyspace, spot->database, item);
     keyspace_resize_data(keyspace, spot->database, 0, item_data_bytes(item));
 }
@@ -49,6 +50,10 @@ static struct item *exchange(struct keyspace *keyspace, const struct spot *spot,
         keyspace_tally_item(keyspace, spot->database, item, 1);
     }
     keyspace_watch_fields(keyspace, spot->database, item);
+    if (old->type != item->type) {
+        keyspace_note_labeled(keyspace, spot->database, old, false);
+        keyspace_note_labeled(keyspace, spot->database, item, true);
+    }
     item->is_stored = old->is_stored;
     item->access = old->access;
     struct expiry_heap *expiries = &spot->database->expiries;

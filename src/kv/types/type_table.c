@@ -14,11 +14,11 @@
 #include "kv/types/set.h"
 #include "kv/types/sorted_set.h"
 
-#define TYPE_IN_BLOCKS(small, large, digest_function)                                              \
+#define TYPE_IN_BLOCKS(small, large, ...)                                                          \
     {                                                                                              \
         .operations = &blocks_operations, .parts = &dense_parts_of_one, .undo = &block_undo,       \
-        .digest = (digest_function), .row = (small), .large_row = (large), .element_bytes = 32,    \
-        .change_steps = 10                                                                         \
+        .row = (small), .large_row = (large), .element_bytes = 32, .change_steps = 10,             \
+        .digest = __VA_ARGS__                                                                      \
     }
 
 #define IN_SORTED_SET                                                                              \
@@ -71,7 +71,8 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_T_DIGEST] = TYPE_IN_BLOCKS(STATE_ROW_T_DIGEST, STATE_ROW_LARGE_T_DIGEST, NULL),
     [VALUE_TYPE_SUGGESTIONS] = {IN_SORTED_SET, .row = STATE_ROW_SUGGESTIONS,
                                 .large_row = STATE_ROW_LARGE_SUGGESTIONS},
-    [VALUE_TYPE_SERIES] = TYPE_IN_BLOCKS(STATE_ROW_SERIES, STATE_ROW_LARGE_SERIES, NULL),
+    [VALUE_TYPE_SERIES] =
+        TYPE_IN_BLOCKS(STATE_ROW_SERIES, STATE_ROW_LARGE_SERIES, NULL, .has_labels = true),
 };
 
 enum value_type container_type_of_row(enum state_row_type row)

@@ -141,6 +141,7 @@ static bool run_command(struct replica *replica, const struct call *call, struct
     const size_t trace_size = buf_size(&replica->calls->trace);
     context.user = run_find_user(replica);
     context.is_forwarded = !arguments->is_for_shard;
+    context.wants_part = command_is_label_query(command);
     context.may_escape = call_may_escape(replica, call);
     keyspace_set_unnoted(replica->keyspace, (call->flags & CALL_NO_TOUCH) != 0 &&
                                                 !command_has(command, TRAIT_ALWAYS_TOUCHES));

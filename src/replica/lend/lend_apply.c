@@ -8,6 +8,7 @@
 #include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "command/acl/acl_users.h"
 #include "command/command_search.h"
 #include "command/command_undo.h"
 #include "command/meter.h"
@@ -182,15 +183,17 @@ static void run_at(struct replica *replica, struct applied_command *part, uint64
                    int64_t now_ms)
 {
     const int64_t clock_ms = keyspace_clock(replica->keyspace);
+    const struct acl_user *user = part->run.user;
     struct prng prng;
     prng_init(&prng, seed);
     keyspace_set_clock(replica->keyspace, now_ms);
     run_begin(replica, part, &prng);
-    part->run.user = NULL; /* the origin has checked the permissions */
+    /* The origin has checked the permissions, but it cannot know the keys of a label query. */
+    part->run.user = user;
     part->run.is_applied = part->run.command->class == COMMAND_CLASS_WRITE;
     part->run.locks_all_shards = true;
-    part->run.wants_part = command_is_query(part->run.command);
-    part->run.search = part->run.wants_part ? replica->search : NULL;
+    part->run.wants_part = command_queries_all_shards(part->run.command);
+    part->run.search = command_is_query(part->run.command) ? replica->search : NULL;
     keyspace_set_cause(replica->keyspace, (uint16_t)part->run.command->id);
     command_run(&part->run);
     run_end(replica, part);
@@ -278,6 +281,10 @@ static bool run_command(struct acting *acting, struct bytes_reader *head, struct
                                    .is_part = true,
                                    .is_call = true};
     const uint64_t steps = meter->steps;
+    if (command_is_label_query(command) && acting->arguments.names_user) {
+        const struct acl_user *user = acl_users_find(replica->users, acting->arguments.user);
+        part.run.user = user == NULL ? acl_users_nobody() : user;
+    }
     part.run.is_in_script = (bits & ACTION_IS_IN_SCRIPT) != 0;
     search_node_set_brief(replica->search, is_query ? &brief : NULL);
     run_at(replica, &part, seed, now_ms);

@@ -1,8 +1,11 @@
 /* lend_pieces.c -- commands that run as several pieces, and the merging of their replies. */
 #include "base/hash.h"
 #include "base/mem.h"
+#include "command/acl/acl_user.h"
 #include "command/across/across.h"
+#include "command/command_search.h"
 #include "command/search/ft_define.h"
+#include "command/series/label_merge.h"
 #include "replica/lend/lend_internal.h"
 #include "wire/reply_reader.h"
 
@@ -95,7 +98,9 @@ static void merge(struct pieces *pieces, enum merge rule, uint64_t seed)
     for (size_t i = 0; i < all.count && is_wanted; i++) {
         all.replies[i] = reply_take_whole(&rest);
     }
-    if (all.count > 0 && is_wanted) {
+    if (all.count > 0 && is_wanted && rule == MERGE_LABELS) {
+        label_merge_finish(label_merge_create(all.replies, all.count), whole);
+    } else if (all.count > 0 && is_wanted) {
         across_merge(&all, whole->reply);
     } else if (all.count > 0) {
         reply_null(whole->reply);
@@ -173,6 +178,10 @@ static void ask_lender(struct pieces *pieces, struct lender *lender, const struc
     piece.run = &run;
     run.reply = &reply;
     run.meter = routed->writes ? NULL : run.meter;
+    run.wants_part = command_is_label_query(run.command); /* also if its reply is guessed here */
+    if (run.wants_part && run.user != NULL) {
+        piece.id = hash_bytes(piece.id, run.user->name);
+    }
     const size_t start = buf_size(reply.out);
     (void)lend_run_remotely(pieces->scratch, lender, &piece);
     lend_note_listed(pieces->scratch, lender, &run, start);

@@ -2,6 +2,8 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/min_max.h"
+#include "command/acl/acl_user.h"
+#include "command/command_search.h"
 #include "command/command_values.h"
 #include "replica/lend/lend_internal.h"
 #include "wire/entry_payload.h"
@@ -146,8 +148,10 @@ static struct action make_action(const struct lend_scratch *scratch, const struc
     const struct command_context *run = routed->run;
     lend_put_command_head(scratch, lender, routed, is_asked ? ACTION_IS_ASKED : 0, bytes);
     const size_t head_size = buf_size(bytes);
-    batch_put_command(bytes, run->database | (run->is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0),
-                      run->arguments, run->arguments_count);
+    const bool names_user = command_is_label_query(run->command) && run->user != NULL;
+    batch_put_command_of(bytes, run->database | (run->is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0),
+                         run->arguments, run->arguments_count,
+                         names_user ? run->user->name : slice_of(NULL, 0));
     const struct slice all = buf_slice(bytes);
     return (struct action){ACTION_COMMAND, slice_of(all.bytes, head_size),
                            slice_of(all.bytes + head_size, all.size - head_size)};
