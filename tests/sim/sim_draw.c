@@ -3,6 +3,7 @@
  * Templates: words, in which a sign stands for something that is drawn:
  *   $h $l $s $z $t $q  a key of that letter (one in 40 times: of any)
  *   $J $B $C $M $T $D  likewise: JSON, Bloom, cuckoo, count-min, top-k, t-digest; $K: any of them
+ *   $S  a time series
  *   $k  a key of any letter            $m  a member, a field     $v  a value
  *   $n  a small number, of any sign    $c  a count from 1        $i  an offset
  *   $e  milliseconds until it expires  $x  a score               $$  the sign itself
@@ -26,6 +27,7 @@ enum {
     EXPIRY_MS_MAX = 1500,
     REPEATED_MAX = 4,
     STREAM_IDS = 60,
+    SERIES_ONE_IN = 8,
 };
 
 #define STREAM_TIME "9000000000000000"
@@ -277,6 +279,26 @@ static const char *const newest_templates[] = {
     "ZUNIONSTORE $z 2 $z $s AGGREGATE COUNT",
 };
 
+/* Long values fill chunks quickly. Low times are late samples, or lie beyond the retention. */
+static const char *const series_templates[] = {
+    "TS.ADD $S * $x DUPLICATE_POLICY LAST LABELS kind $m",
+    "TS.ADD $S $e $x DUPLICATE_POLICY SUM LABELS kind $m",
+    "TS.MADD ($S $e$i $x$e$e)",
+    "TS.MADD ($S $e$i $x$e$e)",
+    "TS.INCRBY $S $n TIMESTAMP $e$e",
+    "TS.DEL $S $e$c $e$e",
+    "TS.ALTER $S RETENTION $i$e$e",
+    "TS.CREATERULE $S $S AGGREGATION avg $i0",
+    "TS.CREATERULE $S $S AGGREGATION twa $e $i",
+    "TS.DELETERULE $S $S",
+    "TS.REVRANGE $S - + LATEST COUNT $c AGGREGATION sum,last $e",
+    "TS.RANGE $S - + AGGREGATION std.p 100000",
+    "TS.INFO $S",
+    "COPY $S $S REPLACE",
+    "RENAME $S $S",
+    "PEXPIRE $S $e",
+};
+
 /* The commands of JSON, filters and sketches. */
 enum { MODULE_ONE_IN = 6, JSON_ONE_IN = 3 };
 static const char *const sketch_templates[] = {
@@ -491,6 +513,9 @@ void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
         sim_draw_words(draw, rare_templates[below(draw, count)], out);
     } else if (knowledge >= SIM_KNOWS_SKETCHES && below(draw, MODULE_ONE_IN) == 0) {
         draw_of_module(draw, knowledge == SIM_KNOWS_JSON && below(draw, JSON_ONE_IN) == 0, out);
+    } else if (knows_newest && below(draw, SERIES_ONE_IN) == 0) {
+        size_t count = sizeof(series_templates) / sizeof(series_templates[0]);
+        sim_draw_words(draw, series_templates[below(draw, count)], out);
     } else if (knows_newest && below(draw, LATER_ONE_IN) == 0) {
         size_t count = sizeof(newest_templates) / sizeof(newest_templates[0]);
         sim_draw_words(draw, draw_template(draw, newest_templates, count), out);
