@@ -65,6 +65,14 @@ static bool is_refusal_of_values(struct slice reply)
         "-CMS: MERGE overflow",
         "-TopK: key ",
         "-ERR T-Digest: key ",
+        "-ERR TSDB: the key ",
+        "-ERR TSDB: the source key ",
+        "-ERR TSDB: the destination key ",
+        "-ERR TSDB: compaction rule does not exist",
+        "-ERR TSDB: Timestamp is older than retention",
+        "-ERR TSDB: Error at upsert",
+        "-ERR TSDB: When a series has compactions",
+        "-TSDB: timestamp must be equal to or higher",
     };
     for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++) {
         if (sim_line_begins(reply, begins[i])) {
