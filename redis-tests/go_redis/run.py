@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""run.py -- go-redis's own specs for commands, JSON, search and the sketches, against real nodes.
+"""run.py -- go-redis's own specs for commands, JSON, search, sketches and time series, against real nodes.
 
     redis-tests/go_redis/run.py BUILD PROGRAM [--target follower|shards|one] [--labels EXPRESSION]
 
@@ -19,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
 from lib.cluster import Cluster, Node, environment  # noqa: E402
 from lib.own_network import enter_own_network  # noqa: E402
 
-FILES = "/(commands|bitmap_commands|hotkeys_commands|json|probabilistic|search.*)_test.go$"
+FILES = "/(commands|bitmap_commands|hotkeys_commands|json|probabilistic|search.*|timeseries_.*)_test.go$"
 # Each run has a value of redis-compat, a version of Redis, and labels. The suite skips the specs of later versions.
 RUNS = [("7.0", "7.4", "(json || search || probabilistic) && !fthybrid"), ("7.0", "8.6", "fthybrid"), ("8", "8.12", "")]
 LEFT_OUT = {  # the features that Quorum refuses by name, and the specs that use them
@@ -32,6 +32,8 @@ LEFT_OUT = {  # the features that Quorum refuses by name, and the specs that use
     "CELL_SIZE": ["should report CMSInfo cell size", "should CMSInitBy(Dim|Prob)CellSize"],
     "compressed HNSW": ["should FTCreate VECTOR with HNSW compression and read it back from FTInfo",
                         "should read HNSW compression back from FTInfo with RESP3"],
+    "TS.NRANGE": ["should TSN(Rev)?Range, TSN(Rev)?RangeWithArgs", "should TSNRange (preserve|support) .*"],
+    "TS.READ": ["should TSRead and TSReadWithArgs"],
     "REPLICAOF": ["should SlaveOf", "should ReplicaOf"],
     "MODULE LOADEX": ["should fail module loadex"],
 }
@@ -46,6 +48,9 @@ EXCLUDED |= {
     "should stop processing and return an error when a timeout occurs": "it needs the option search-workers",
     "returns the command argument count": "SLOWLOG GET keeps the six fields that released clients expect",
 }
+EXCLUDED_ON_SHARDS = {
+    name: "a label query with LATEST needs each destination on the shard of its source"
+    for name in ("should TSMGet and TSMGetWithArgs", "should TSM(Rev)?RangeWithArgs Latest")}
 TARGETS = {"follower": (1, 3), "shards": (3, 1), "one": (1, 1)}  # shards, and nodes in each
 
 
@@ -55,9 +60,10 @@ def run_specs(program: Path, node: Node, labels: str, version: str) -> list[dict
     endpoints, report = directory / "endpoints.json", directory / "report.json"
     endpoints.write_text(json.dumps({"quorum": {"endpoints": [f"redis://127.0.0.1:{node.plain}"]}}))
     report.unlink(missing_ok=True)
+    excluded = EXCLUDED | (EXCLUDED_ON_SHARDS if len(node.cluster.shards) > 1 else {})
     done = subprocess.run(
         [program, "-test.run=^TestGinkgoSuite$", f"-ginkgo.label-filter={labels}", f"-ginkgo.focus-file={FILES}",
-         *(f"-ginkgo.skip={name}$" for name in EXCLUDED),
+         *(f"-ginkgo.skip={name}$" for name in excluded),
          f"-ginkgo.json-report={report}", "-ginkgo.no-color", "-ginkgo.timeout=10m"],
         env=environment(RE_CLUSTER="true", RE_DB_NAME="quorum", REDIS_VERSION=version,
                         REDIS_ENDPOINTS_CONFIG_PATH=str(endpoints)),
@@ -67,7 +73,7 @@ def run_specs(program: Path, node: Node, labels: str, version: str) -> list[dict
     specs = json.loads(report.read_text())[0]["SpecReports"]
     for spec in specs:
         name = " ".join([*(spec["ContainerHierarchyTexts"] or []), spec["LeafNodeText"]])
-        for pattern, reason in EXCLUDED.items():
+        for pattern, reason in excluded.items():
             if version == RUNS[-1][1] and re.search(f"{pattern}$", name) and re.search(FILES, spec["LeafNodeLocation"]["FileName"]):
                 spec["Failure"] = {"Message": reason, "Location": spec["LeafNodeLocation"]}
     # A spec that the labels leave out is skipped without a message.
