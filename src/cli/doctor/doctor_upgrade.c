@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/level.h"
-#include "command/acl/acl_user.h"
+#include "command/acl/acl_lost_rules.h"
 #include "command/command_docs.h"
 #include "command/command_modules.h"
 
@@ -52,70 +52,14 @@ static void judge_eviction(const struct ctl_survey *survey, struct ctl_findings 
     }
 }
 
-/* Whether the rules allow a command of the category, among the modules' or among the others. */
-static bool allows_any(const struct acl_commands *commands, const char *category, bool of_modules)
-{
-    for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
-        const struct command *command = command_by_id(id);
-        if (acl_commands_allow(commands, id, NULL) && command_is_in_category(command, category) &&
-            (command_module(command) != NULL) == of_modules) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Whether the rules allow commands of the category that did not exist at the level. */
-static bool allows_later(const struct acl_commands *commands, const char *category, uint32_t level)
-{
-    return level < LEVEL_MODULE_TYPES
-               ? allows_any(commands, category, true)
-               : acl_commands_have_rule(commands, SLICE_LITERAL("@timeseries"), true) ||
-                     acl_commands_have_rule(commands, SLICE_LITERAL("@array"), true);
-}
-
-/* A level dropped the rule "-name" wherever it allowed none of its own commands of that category.
- * A stored rule about the category shows what its author meant. */
-static bool may_have_lost(const struct acl_commands *commands, const char *name, uint32_t level)
-{
-    const char *category = name + 1;
-    if (acl_commands_have_rule(commands, slice_of_string(name), true) ||
-        acl_commands_have_rule(commands, slice_of_string(name), false) ||
-        !allows_later(commands, category, level)) {
-        return false;
-    }
-    struct buf text = {0};
-    struct acl_commands so_far = {0};
-    bool has_gap = false;
-    acl_commands_describe(commands, &text);
-    for (struct slice rest = buf_slice(&text), rule;
-         !has_gap && (rule = slice_take_word(&rest)).size > 0;) {
-        (void)acl_commands_apply(&so_far, slice_of(rule.bytes + 1, rule.size - 1),
-                                 rule.bytes[0] == '+', (struct acl_dialect){0});
-        has_gap = allows_later(&so_far, category, level) && !allows_any(&so_far, category, false);
-    }
-    acl_commands_deinit(&so_far);
-    buf_deinit(&text);
-    return has_gap;
-}
-
-static bool any_may_have_lost(const struct acl_user *user, const char *name, uint32_t level)
-{
-    for (uint32_t i = 0; i < user->selectors_count; i++) {
-        if (may_have_lost(&user->selectors[i].commands, name, level)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A rule that names a command is seldom followed by a denial of that command. */
 static bool has_only_named_gains(const struct acl_user *user, const char *category)
 {
     for (uint32_t i = 0; i < user->selectors_count * COMMAND_ID_COUNT; i++) {
         const struct acl_commands *commands = &user->selectors[i / COMMAND_ID_COUNT].commands;
         const struct command *command = command_by_id(i % COMMAND_ID_COUNT);
-        if (command_module(command) != NULL && command_is_in_category(command, category) &&
+        if (command_module(command) != NULL && command->level < LEVEL_TIME_SERIES &&
+            command_is_in_category(command, category) &&
             acl_commands_allow(commands, command->id, NULL) &&
             !acl_commands_allow_by_name(commands, command->id)) {
             return false;
@@ -128,8 +72,8 @@ static void judge_user(const struct acl_user *user, uint32_t level, struct ctl_f
 {
     const char *lost = NULL;
     if (level < LEVEL_MODULE_TYPES) {
-        lost = any_may_have_lost(user, "@write", level)       ? "@write"
-               : any_may_have_lost(user, "@dangerous", level) ? "@dangerous"
+        lost = acl_may_have_lost(user, "@write", level)       ? "@write"
+               : acl_may_have_lost(user, "@dangerous", level) ? "@dangerous"
                                                               : NULL;
     }
     if (lost != NULL) {
@@ -137,13 +81,13 @@ static void judge_user(const struct acl_user *user, uint32_t level, struct ctl_f
                          "the user '%.*s' may have lost the rule -%s, which feature levels below 5 "
                          "did not store: it can run such commands of JSON, search or the sketches",
                          (int)user->name.size, (const char *)user->name.bytes, lost);
-    } else if (any_may_have_lost(user, "@write", LEVEL_MODULE_TYPES)) {
+    } else if (acl_may_have_lost(user, "@write", LEVEL_MODULE_TYPES)) {
         lost = "@write";
         ctl_findings_add(
             out, CTL_HINT,
             "the user '%.*s' may have lost the rule -@write, which feature levels below "
-            "6 did not store: it will gain the writes of @timeseries or @array if a "
-            "later version adds them",
+            "6 did not store. The rise to level 7 denies such a user the writes of @timeseries, "
+            "but it will gain those of @array if a later version adds them",
             (int)user->name.size, (const char *)user->name.bytes);
     } else {
         return;

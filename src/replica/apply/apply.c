@@ -269,6 +269,9 @@ static void apply_settings(struct replica *replica, struct bytes_reader *reader)
     if (settings.level > before && settings.level >= LEVEL_MODULE_TYPES) {
         shared_options_level_rose(replica, before, &settings);
         acl_users_load(replica->users, replica->keyspace); /* rules now cover the new commands */
+        if (before < LEVEL_TIME_SERIES) {
+            definitions_withhold_series_writes(replica);
+        }
     }
 }
 

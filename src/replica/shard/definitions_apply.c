@@ -386,6 +386,9 @@ void definitions_apply_copy(struct replica *replica, const struct shard_step *st
     state->definitions_staged = is_last ? 0 : step->chunk;
     state->definitions_staged_at = is_last ? 0 : step->definitions;
     note_level(replica, &copy);
+    if (is_last && state->number != SHARD_FIRST) {
+        definitions_withhold_series_writes(replica);
+    }
     shard_store_state(replica);
 }
 

@@ -82,6 +82,17 @@ static bool exceeds(const struct item *item, uint32_t level)
            acl_rules_exceed(definitions_rules_of(keyspace_row_value(item).string), level);
 }
 
+/* Whether definitions_withhold_series_writes may have changed the shard's copy of this row. */
+static bool may_be_withheld(const struct item *item)
+{
+    static const char rule[] = "+@timeseries";
+    if (definitions_kind_of(keyspace_item_key(item)) != DEFINITION_USER) {
+        return false;
+    }
+    const struct slice rules = definitions_rules_of(keyspace_row_value(item).string);
+    return memmem(rules.bytes, rules.size, rule, sizeof(rule) - 1) != NULL;
+}
+
 static void put_row(const struct item *item, uint32_t level, struct buf *out)
 {
     const struct slice key = keyspace_item_key(item);
@@ -121,7 +132,7 @@ static void select_row(const struct item *item, void *context)
     const struct need *need = &selection->need;
     if (need->from == 0 || keyspace_item_modified_index(item) > need->from) {
         buf_append(&selection->items, &item, sizeof(const struct item *));
-    } else if (need->raises_level && exceeds(item, LEVEL_SHARDS)) {
+    } else if (need->raises_level && (exceeds(item, LEVEL_SHARDS) || may_be_withheld(item))) {
         put_row(item, need->level, &selection->repeated);
     }
 }

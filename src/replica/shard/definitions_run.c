@@ -8,6 +8,7 @@
 #include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "command/acl/acl_lost_rules.h"
 #include "command/meter.h"
 #include "command/scripting/function_store.h"
 #include "command/search/catalog.h"
@@ -368,6 +369,22 @@ bool definitions_run(struct replica *replica, struct command_context *run)
 }
 
 /* The version cannot be undone, so it grows only now that no script can take its flush back. */
+void definitions_withhold_series_writes(struct replica *replica)
+{
+    const struct shard_state *state = &replica->shards->state;
+    const bool is_first = state->number == SHARD_FIRST;
+    const bool has_old_copy =
+        !is_first && state->definitions != 0 && definitions_level(replica) < LEVEL_TIME_SERIES;
+    const bool may_have_old_users =
+        replica->cluster_options.inherits_users ||
+        (has_old_copy && definitions_level(replica) < LEVEL_LASTING_DENIALS);
+    if (keyspace_level(replica->keyspace) >= LEVEL_TIME_SERIES && (is_first || has_old_copy) &&
+        may_have_old_users && acl_withhold_series_writes(replica->users, replica->keyspace) &&
+        is_first && state->standing != SHARD_ALONE) {
+        note_change(replica, COMMAND_ACL_SETUSER);
+    }
+}
+
 void definitions_end_entry(struct replica *replica)
 {
     const struct shard_state *state = &replica->shards->state;

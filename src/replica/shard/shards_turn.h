@@ -36,6 +36,11 @@ bool definitions_run(struct replica *replica, struct command_context *run);
 /* After the commands of an entry: counts a flush that has removed search indexes as a change. */
 void definitions_end_entry(struct replica *replica);
 
+/* Keeps the users of earlier versions from gaining the writes of time series (acl_lost_rules.h).
+ * Shard 0 must call it only when it reaches LEVEL_TIME_SERIES. Another shard of that level changes
+ * its copy of the users until shard 0 sends them for that level. */
+void definitions_withhold_series_writes(struct replica *replica);
+
 /* If replica->arguments hold a forwarded command that is due, makes them those of that command, and
  * returns it. Otherwise returns NULL. After the command, the second function stores its reply. */
 const struct command *definitions_begin_forwarded(struct replica *replica);
