@@ -13,7 +13,7 @@ export const MODULE_TYPES = {
   'TopK-TYPE': {name: 'top-k', info: 'TOPK.INFO'},
   'TDIS-TYPE': {name: 't-digest', info: 'TDIGEST.INFO'},
   'trietype0': {name: 'suggestions'},
-  'TSDB-TYPE': {name: 'time series', info: 'TS.INFO'},
+  'TSDB-TYPE': {name: 'time series'},
 };
 
 /** What people call each type, by the name that TYPE returns. */

@@ -6,6 +6,7 @@ import {showDocument} from './document.js';
 import {call} from './node.js';
 import {button, complaint, confirmFirst, edit, el, linkToOwner, loading, MODULE_TYPES, say, showType, table} from './parts.js';
 import {where} from './pulse.js';
+import {showSeries} from './series.js';
 
 const PAGE = 100;
 const SHOWN_BYTES = 256 * 1024;
@@ -250,7 +251,7 @@ async function showSuggestions(place, {key, db}) {
 
 /* ---- The key ---- */
 
-const SHOW = {'string': showString, 'ReJSON-RL': showEditableDocument, 'trietype0': showSuggestions};
+const SHOW = {'string': showString, 'ReJSON-RL': showEditableDocument, 'trietype0': showSuggestions, 'TSDB-TYPE': showSeries};
 
 function changeLife({key, db, again}, left) {
   edit('Time to live', [{

@@ -244,6 +244,35 @@ class Person:
             self.node.ask("DEL", key)
         self.keep("sketch")
 
+    def draws_a_series(self) -> None:
+        browser, ask = self.browser, self.node.ask
+        line = "document.querySelector('.series path[fill]').getAttribute('d')"
+        ask("TS.CREATE", "heat", "LABELS", "<b>room</b>", "<img src=x>")
+        ask("TS.CREATE", "<i>hourly")
+        ask("TS.CREATERULE", "heat", "<i>hourly", "AGGREGATION", "max", 3600000)
+        ask("TS.MADD", *(word for i in range(3000) for word in (  # a sample a minute from 2026 on
+            "heat", 1767225600000 + i * 60000, "nan" if 1000 <= i < 1200 else 99 if i == 2000 else i % 700 / 10 - 20)))
+        browser.click("Memory")
+        browser.click("Keys")
+        browser.click("heat")
+        for text in ("3,000 samples, averaged over 10 min", "-20 to 99", "<b>room</b>\t<img src=x>", "<i>hourly\tmax\t1 h"):
+            browser.reads(text)
+        assert browser.evaluate(line).count("M") == 2 and 250 < browser.evaluate(line).count("L") < 300
+        self.keep("series")
+        browser.choose("Range", "Last h")
+        browser.reads("61 samples")
+        for start, end, shown in (("2026-01-01", "2026-01-01 00:09", "-20 to -19.1"), ("5", "4", "ends before it begins"),
+                                  ("yesterday", "4", "is not a time"), ("0", "4", "no samples in this range"),
+                                  ("2026-01-01 17:00", "2026-01-01 18:00", "no values"),
+                                  ("0", str(2**63 - 1), "3,000 samples, averaged")):
+            browser.write("From (UTC)", start)
+            browser.write("To (UTC)", end)
+            browser.click("Draw")
+            browser.reads(shown)
+        browser.click("<i>hourly")
+        browser.reads("Compacted from\theat")
+        ask("UNLINK", "heat", "<i>hourly")
+
     def queries_an_index(self) -> None:
         browser = self.browser
         browser.click("Indexes")
@@ -504,6 +533,7 @@ STEPS: list[Callable[[Person], None]] = [
     Person.sees_a_key_from_far_down_the_list,
     Person.edits_a_document,
     Person.sees_what_sketches_hold,
+    Person.draws_a_series,
     Person.queries_an_index,
     Person.follows_search_results_to_their_keys,
     Person.tells_similar_names_apart,

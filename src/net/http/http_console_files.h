@@ -19,6 +19,7 @@ CONSOLE_FILE(SHARDS, "/console/shards.js", "shards.js", "text/javascript; charse
 CONSOLE_FILE(KEYS, "/console/keys.js", "keys.js", "text/javascript; charset=utf-8")
 CONSOLE_FILE(VALUES, "/console/values.js", "values.js", "text/javascript; charset=utf-8")
 CONSOLE_FILE(DOCUMENT, "/console/document.js", "document.js", "text/javascript; charset=utf-8")
+CONSOLE_FILE(SERIES, "/console/series.js", "series.js", "text/javascript; charset=utf-8")
 CONSOLE_FILE(INDEXES, "/console/indexes.js", "indexes.js", "text/javascript; charset=utf-8")
 CONSOLE_FILE(COMMAND, "/console/command.js", "command.js", "text/javascript; charset=utf-8")
 CONSOLE_FILE(ACTIVITY, "/console/activity.js", "activity.js", "text/javascript; charset=utf-8")
