@@ -72,7 +72,11 @@ JSON.MERGE object $ {"f%":2}|JSON.MSET object $.f% 3|JSON.STRLEN string $|JSON.T
 BF.ADD bloom x%|BF.EXISTS bloom %|BF.INFO bloom|BF.CARD bloom|CF.ADD cuckoo x%|CF.COUNT cuckoo %|CF.INFO cuckoo
 CF.ADD cuckoo y;CF.DEL cuckoo y|CMS.INCRBY counts % 1|CMS.QUERY counts %|CMS.INFO counts|TOPK.ADD top %
 TOPK.QUERY top %|TOPK.LIST top|TDIGEST.ADD digest %|TDIGEST.QUANTILE digest 0.9|TDIGEST.RANK digest %
-FT.SUGGET words w% MAX 3|FT.SUGADD words w% 1|FT.SUGLEN words"""
+FT.SUGGET words w% MAX 3|FT.SUGADD words w% 1|FT.SUGLEN words
+TS.GET series|TS.INFO series|TS.RANGE series % + COUNT 2|TS.REVRANGE series - % COUNT 2|TS.DEL series % %;TS.ADD series % 1
+TS.MADD series % 2|TS.INCRBY series 1|TS.DECRBY series 1|TS.ALTER series RETENTION 0|TS.CREATE new;DEL new
+TS.CREATERULE series sums AGGREGATION sum 10;TS.DELETERULE series sums|TS.MGET FILTER a=b|TS.QUERYINDEX a=b
+TS.MRANGE % + COUNT 2 FILTER a=b|TS.MREVRANGE - % COUNT 2 FILTER a=b|TS.QUERYLABELS LABELS"""
 
 
 def growth_data(size: int, has_own: bool) -> Iterator[Sequence[object]]:
@@ -81,6 +85,7 @@ def growth_data(size: int, has_own: bool) -> Iterator[Sequence[object]]:
         yield from (("BF.RESERVE", "bloom", 0.01, 2 * size), ("CF.RESERVE", "cuckoo", 2 * size),
                     ("CMS.INITBYDIM", "counts", size, 4), ("TOPK.RESERVE", "top", 10, size, 4, 0.9),
                     ("TDIGEST.CREATE", "digest"), ("JSON.SET", "array", "$", str(list(range(size)))),
+                    ("TS.CREATE", "series", "DUPLICATE_POLICY", "LAST", "LABELS", "a", "b"), ("TS.CREATE", "sums"),
                     ("JSON.SET", "string", "$", '"' + "x" * size + '"'),
                     ("JSON.SET", "object", "$", "{" + "".join(f'"f{i}":1,' for i in range(size)) + '"flag":true}'))
     for first in range(1, size, 500):
@@ -92,6 +97,7 @@ def growth_data(size: int, has_own: bool) -> Iterator[Sequence[object]]:
         if has_own:
             yield from (("BF.MADD", "bloom", *part), ("CF.INSERT", "cuckoo", "ITEMS", *part),
                         ("TOPK.ADD", "top", *part), ("TDIGEST.ADD", "digest", *part))
+            yield ("TS.MADD", *(word for i in part for word in ("series", i, i / 7)))
             yield from (("FT.SUGADD", "words", f"w{i}", 1) for i in part[::10])
     yield from (("SADD", "few", "m1", "m2", "other"), ("XGROUP", "CREATE", "stream", "g", 0))
     yield from [("XREADGROUP", "GROUP", "g", "c", "COUNT", 5000, "STREAMS", "stream", ">")] * (size // 5000)

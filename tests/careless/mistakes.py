@@ -25,6 +25,7 @@ FILLS = {
     "bloom": "redis.call('BF.RESERVE', KEYS[1], '0.001', 500000)",
     "digest": "for i = 0, 5000 do if i == 0 then redis.call('TDIGEST.CREATE', KEYS[1]) end"
               " redis.call('TDIGEST.ADD', KEYS[1], i) end",
+    "series": "for i = 1, 20000 do redis.call('TS.ADD', KEYS[1], i * 1e7, i / 7, 'LABELS', 'size', 'big') end",
 }
 
 EXPENSIVE = [
@@ -37,6 +38,14 @@ EXPENSIVE = [
     "BITOP XOR tmp big:page big:page", "GETEX big:page", "KEYS *x*x*x*", "PUBLISH news hello",
     "JSON.GET big:json $..*..*", "JSON.NUMINCRBY big:json $..a[0] 1", "COPY big:bloom tmp REPLACE",
     "BF.RESERVE tmp 0.000001 99999999999", "TDIGEST.MERGE tmp 2 big:digest big:digest OVERRIDE",
+    "TS.RANGE big:series - +", "TS.RANGE big:series 0 9223372036854775807 AGGREGATION twa,last 1 EMPTY",
+    "TS.REVRANGE big:series - + AGGREGATION avg 1 EMPTY", "TS.INFO big:series DEBUG", "TS.GET big:series LATEST",
+    "TS.MRANGE - + AGGREGATION max 1 EMPTY FILTER size=big GROUPBY size REDUCE sum",
+    "TS.MREVRANGE - + WITHLABELS FILTER size=big", "TS.MGET FILTER size=big", "TS.QUERYINDEX size=big",
+    "TS.QUERYLABELS LABELS", "TS.ADD big:series 5 1 ON_DUPLICATE SUM", "TS.MADD big:series 7 1 big:series 6 1",
+    "TS.INCRBY big:series 1", "TS.DECRBY big:series 1 TIMESTAMP 0", "TS.DEL big:series 0 50000000",
+    "TS.CREATE tmp CHUNK_SIZE 1048576", "TS.ALTER big:series RETENTION 9223372036854775807",
+    "TS.CREATERULE big:series tmp AGGREGATION twa 9223372036854775807", "TS.DELETERULE big:series tmp",
 ]
 
 GROWING = [

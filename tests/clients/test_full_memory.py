@@ -18,6 +18,7 @@ VALUES = {
               "JSON.ARRPOP K $.e", "JSON.ARRTRIM K $.e 1 1", "JSON.CLEAR K $.n", "JSON.FORGET K $.f",
               "JSON.DEL K"]),
     "digest": (["TDIGEST.CREATE K", "TDIGEST.ADD K 1 2 3"], ["TDIGEST.RESET K"]),
+    "series": (["TS.ADD K 1 1", "TS.ADD K 2 2"], ["TS.DEL K 0 1"]),
     "string": (["SET K v"], ["GETDEL K"]),
     "condition": (["SET K v"], ["DELIFEQ K v"]),
     "expiry": (["SET K v"], ["EXPIRE K -1"]),

@@ -167,12 +167,14 @@ def test_documents_and_sketches_are_served_and_listed(nodes):
     assert "WRONGTYPE" in json.loads(node.ask(409, f"/get?key={FAR}"))["error"]
     node.ask(200, f"/delete?key={FAR}")
     types = {"ReJSON-RL": "JSON.SET $ 1", "MBbloom--": "BF.ADD a", "MBbloomCF": "CF.ADD a",
-             "CMSk-TYPE": "CMS.INITBYDIM 9000 2", "TopK-TYPE": "TOPK.RESERVE 3", "TDIS-TYPE": "TDIGEST.CREATE"}
+             "CMSk-TYPE": "CMS.INITBYDIM 9000 2", "TopK-TYPE": "TOPK.RESERVE 3", "TDIS-TYPE": "TDIGEST.CREATE",
+             "TSDB-TYPE": "TS.ADD 1 nan"}
     for name, (verb, *rest) in ((name, line.split()) for name, line in types.items()):
         command(node, verb, "{bar}" + name, *rest)
     assert json.dumps(command(node, "BF.MEXISTS", "{bar}MBbloom--", "a", "b")) == "[true, false]"
     assert command(node, "CMS.INFO", "{bar}CMSk-TYPE") == {"width": 9000, "depth": 2, "count": 0}
     assert command(node, "TDIGEST.MIN", "{bar}TDIS-TYPE") == "nan"
+    assert command(node, "TS.GET", "{bar}TSDB-TYPE") == [1, "nan"]
     memory = json.loads(node.ask(200, "/memory"))
     assert {row["type"]: row["keys"] for row in memory["types"]} == dict.fromkeys(types, 1)
     assert memory["largest"][0]["type"] == "CMSk-TYPE" and memory["largest"][0]["bytes"] > 72000

@@ -94,6 +94,16 @@ TDIGEST.MERGE rw:new 2 r:tdigest r:tdigest OVERRIDE
 TDIGEST.INFO,TDIGEST.MIN,TDIGEST.MAX r:tdigest
 TDIGEST.CDF,TDIGEST.QUANTILE,TDIGEST.TRIMMED_MEAN r:tdigest 0 1
 TDIGEST.RANK,TDIGEST.REVRANK,TDIGEST.BYRANK,TDIGEST.BYREVRANK r:tdigest 0
+TS.CREATE w:new
+TS.ALTER w:series RETENTION 0
+TS.ADD rw:series 5 1
+TS.MADD rw:series 5 1 rw:compacted 5 1
+TS.INCRBY,TS.DECRBY rw:series 1
+TS.DEL w:series 0 9
+TS.CREATERULE rw:series w:series2 AGGREGATION avg 10
+TS.DELETERULE w:series w:compacted
+TS.GET,TS.INFO r:series
+TS.RANGE,TS.REVRANGE r:series - +
 HGETALL,HKEYS,HVALS,HRANDFIELD r:hash
 HLEN n:hash
 HGET,HMGET r:hash f
@@ -239,6 +249,7 @@ slowlog|help,len,reset hotkeys|get,help,reset,start,stop
 ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor|del,gc,help,read
 ft.drop ft.dropindex ft.hybrid ft.info ft.profile ft.search ft.tagvals
 ft.aliaslist ft.config|get,help,set ft.explain ft.explaincli ft.syndump ft.synupdate
+ts.mget ts.mrange ts.mrevrange ts.queryindex ts.querylabels
 json.debug|help object|help xgroup|help xinfo|help
 asking auth bgrewriteaof bgsave dbsize discard echo exec hello info lastsave lolwut multi pfselftest
 ping punsubscribe quit readonly readwrite replconf reset role save select sunsubscribe time

@@ -52,6 +52,10 @@ def fill(prefix: str) -> list[Words]:
         TOPK.RESERVE {prefix}:topk 2
         TOPK.ADD {prefix}:topk {value}
         TDIGEST.CREATE {prefix}:tdigest
+        TS.ADD {prefix}:series 1 1 LABELS f {value}
+        TS.CREATE {prefix}:series2
+        TS.CREATE {prefix}:compacted
+        TS.CREATERULE {prefix}:series {prefix}:compacted AGGREGATION avg 10
         FT.SUGADD {prefix}:suggestions {value} 1
         HSET {prefix}:hash f {value}
         RPUSH {prefix}:list a {value}
@@ -63,7 +67,8 @@ def fill(prefix: str) -> list[Words]:
 
 
 def keys_of(prefix: str) -> Words:
-    kinds = "string number hll json bloom cuckoo cms cms2 topk tdigest suggestions hash list set zset stream new"
+    kinds = ("string number hll json bloom cuckoo cms cms2 topk tdigest series series2 compacted suggestions "
+             "hash list set zset stream new")
     return [f"{prefix}:{kind}" for kind in kinds.split()]
 
 

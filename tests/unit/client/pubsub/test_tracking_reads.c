@@ -43,6 +43,7 @@ static const struct {
     {"TDIGEST.CREATE %c", "TDIGEST.BYRANK a 0,TDIGEST.BYREVRANK a 0,TDIGEST.CDF a 0,TDIGEST.INFO a,"
                           "TDIGEST.MAX a,TDIGEST.MIN a,TDIGEST.QUANTILE a 0,TDIGEST.RANK a 0,"
                           "TDIGEST.REVRANK a 0,TDIGEST.TRIMMED_MEAN a 0 1"},
+    {"TS.ADD %c 1 1", "TS.GET a,TS.INFO a,TS.RANGE a - +,TS.REVRANGE a - +"},
     {"FT.SUGADD %c m 1", "FT.SUGGET a m,FT.SUGLEN a"},
     {"HSET %c f v", "FT.GET i a,FT.MGET i a b"},
 };

@@ -261,6 +261,9 @@ static void fill(struct world *world)
         run(world, *pattern, 0, false);
     }
     for (int i = 0; i < 1200; i++) {
+        char sample[32];
+        (void)snprintf(sample, sizeof(sample), "TS.ADD R0 %d %%.%%", i * 160);
+        run(world, sample, 0, false);
         run(world, "XADD x0 + a $", 0, false);
         if (i % 50 == 0) {
             run(world, "XREADGROUP GROUP g0 c^ COUNT # STREAMS x0 >", 0, false);
