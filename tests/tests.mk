@@ -340,11 +340,13 @@ $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/j
 	$(call link,-lstdc++)
 $(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,search base)
 	$(call link,)
+$(BUILD)/bench-chunkenc: $(wildcard tests/bench/chunkenc/*)
+	cd $(<D) && CGO_ENABLED=0 go build -o $(abspath $@) .
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
              bare-http bare-majority delay-proxy disk_faults_preload.so disk_rate_preload.so)
 WITH_BASELINE = BASELINE="$(or $(BASELINE),$$(tests/bench/valkey.sh build/valkey))" && export BASELINE &&
 bench: bench-$(or $(PHASE),all)          ## benchmark against Valkey or BASELINE=program, and etcd (an hour); PHASE=quick runs a part
-bench-all: $(BENCHED)
+bench-all: $(BENCHED) $(BUILD)/bench-chunkenc
 	@deps/install.sh build ci bench
 	@$(WITH_BASELINE) tests/bench/run.py $(BUILD) build/bench
 # Run only the main benchmarks (about 3 minutes)
@@ -381,6 +383,11 @@ bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)
 bench-modules: $(addprefix $(BUILD)/,quorum bench-json)
 	@deps/install.sh build ci
 	@cd build && ../tests/bench/modules.py $(abspath $(BUILD))
+.PHONY: bench-series
+# Measure time series; RDB=file adds the size of the series in that file (a minute)
+bench-series: $(addprefix $(BUILD)/,quorum quorumctl bench-chunkenc)
+	@deps/install.sh build ci
+	@cd build && ../tests/bench/series.py $(abspath $(BUILD)) $(if $(RDB),--rdb $(abspath $(RDB)))
 .PHONY: bench-cold
 # Measure three nodes with ten times as much data as memory
 bench-cold: $(addprefix $(BUILD)/,quorum bench disk_faults_preload.so)

@@ -33,6 +33,7 @@ import pipelines
 import saturation
 import scaling
 import search
+import series
 import servers
 import shards
 import spanning
@@ -71,7 +72,7 @@ class Plan:
                             "amplification", "start", "containers", "snapshots", "network",
                             "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
                             "untagged", "scaling", "archive", "modules", "search", "steady", "commands",
-                            "cold", "saturation"]
+                            "series", "cold", "saturation"]
 
 
 class Bench:
@@ -492,6 +493,9 @@ class Bench:
 
     def phase_search(self) -> None:
         self.texts.append(search.run(self.build, self.directory))
+
+    def phase_series(self) -> None:
+        self.texts.append(series.run(self.build, self.directory))
 
     def phase_steady(self) -> None:
         self.add(steady.run(self.build, self.directory, f"{self.out}/latency.svg"))
