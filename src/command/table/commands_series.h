@@ -1,5 +1,5 @@
-/* commands_series.h -- the commands about time series. Rows of commands.h; no include guard on
- * purpose. */
+/* commands_series.h -- the commands about time series.
+ * Rows of commands.h; no include guard on purpose. */
 /* clang-format off */
 COMMAND(TS_ADD, "ts.add", WRITE, handle_ts_add, -4, 1, 1, 1, WR | OOM,
         .level = LEVEL_TIME_SERIES,

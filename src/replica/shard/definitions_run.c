@@ -368,7 +368,6 @@ bool definitions_run(struct replica *replica, struct command_context *run)
     return true;
 }
 
-/* The version cannot be undone, so it grows only now that no script can take its flush back. */
 void definitions_withhold_series_writes(struct replica *replica)
 {
     const struct shard_state *state = &replica->shards->state;
@@ -385,6 +384,7 @@ void definitions_withhold_series_writes(struct replica *replica)
     }
 }
 
+/* The version cannot be undone, so it grows only now that no script can take its flush back. */
 void definitions_end_entry(struct replica *replica)
 {
     const struct shard_state *state = &replica->shards->state;
