@@ -43,7 +43,8 @@ struct module_type {
     /* The fields of its reply that depend neither on randomness nor on the server's version.
      * Without any, the whole reply is compared. */
     const char *summary_fields[MODULE_TYPE_FIELDS_MAX];
-    const char *missing_error; /* how its error for a missing key begins; or NULL */
+    const char *samples_command; /* takes a key, two times and COUNT; or NULL */
+    const char *missing_error;   /* how its error for a missing key begins; or NULL */
 };
 
 /* NULL for a type before VALUE_TYPE_FIRST_OF_MODULES. */

@@ -127,7 +127,7 @@ const struct value_operations value_operations_rows[VALUE_TYPE_COUNT] = {
                                 .element_work = 4,
                                 .apply_operation = apply_member_operation},
     [VALUE_TYPE_SERIES] = {IN_BLOCKS, .level = LEVEL_TIME_SERIES,
-                           .module_type = &series_module_type, .codec_steps = 4},
+                           .module_type = &series_module_type, .codec_steps = 1},
 };
 
 bool value_fits_level(const struct container *container, uint32_t level)

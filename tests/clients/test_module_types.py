@@ -1,4 +1,4 @@
-"""test_module_types.py -- JSON documents, filters and sketches are ordinary values on real nodes."""
+"""test_module_types.py -- JSON documents, filters, sketches and time series are ordinary values."""
 
 import json
 import threading
@@ -17,6 +17,7 @@ TYPES = {
     "CMSk-TYPE": ("CMS.INITBYDIM 10 2", "CMS.INCRBY item 1"),
     "TopK-TYPE": ("TOPK.RESERVE 3", "TOPK.ADD item"),
     "TDIS-TYPE": ("TDIGEST.CREATE", "TDIGEST.ADD 1"),
+    "TSDB-TYPE": ("TS.CREATE LABELS room 1", "TS.ADD 1 2"),
 }
 LARGE_DOCUMENT = json.dumps({"count": 0, "rows": [f"{i:0100}" for i in range(15_000)]})
 

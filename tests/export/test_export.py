@@ -227,7 +227,7 @@ def test_documents_and_sketches_return_through_an_import(exporter, build):
              "CF.RESERVE {a}cuckoo 400000", "CF.ADD {a}cuckoo a", "CMS.INITBYDIM {b}counts 9 2",
              "TOPK.RESERVE {c}top 2", "TOPK.ADD {c}top a", "TDIGEST.CREATE {a}digest",
              "TDIGEST.ADD {a}digest 1 2", "FT.SUGADD {b}words Äb 2 PAYLOAD p", "FT.SUGADD {b}words c 1",
-             f"PEXPIREAT {{a}}cuckoo {LATER_MS}"]
+             "TS.ADD {c}series 1 2 LABELS room 1", f"PEXPIREAT {{a}}cuckoo {LATER_MS}"]
     names = {line.split()[1] for line in lines}
     for line in lines:
         client.ask(*line.split())
@@ -246,7 +246,7 @@ def test_plain_redis_loads_an_export_that_omits_what_needs_modules(exporter):
     wide = "[" + ",".join(f'"{number}{PADDING}"' for number in range(LARGE)) + "]"
     lines = ["JSON.SET {a}small $ 1", "JSON.SET {b}wide $ " + wide, "JSON.SET {c}small $ 2", "BF.ADD {c}bloom a",
              "CF.RESERVE {a}cuckoo 400000", "CMS.INITBYDIM {b}counts 9 2", "TOPK.RESERVE {c}top 2",
-             "TDIGEST.CREATE {a}digest"]
+             "TDIGEST.CREATE {a}digest", "TS.ADD {c}series 1 2"]
     for line in [*lines, "FT.CREATE found PREFIX 1 none: SCHEMA f TAG"]:
         client.ask(*line.split())
     exporter.live("backup", "--to", series)
@@ -255,11 +255,11 @@ def test_plain_redis_loads_an_export_that_omits_what_needs_modules(exporter):
     client.ask("FT.DROPINDEX", "found")
 
     sketches = b"1 Bloom filter, 1 cuckoo filter, 1 count-min sketch, 1 top-k list, 1 t-digest"
-    everything = b"Left out: 1 search index, 3 JSON documents, " + sketches + b".\n"
+    everything = b"Left out: 1 search index, 3 JSON documents, " + sketches + b", 1 time series.\n"
     assert live.endswith(everything) and f" {len(plain) - 1} keys".encode() in live
     with exporter.redis() as redis:
         assert contents(redis) == plain
-    saved, errors = exporter.run("export", "-", "--from", series, "--omit", "sketches,indexes,json")
+    saved, errors = exporter.run("export", "-", "--from", series, "--omit", "sketches,indexes,json,timeseries")
     assert errors.endswith(everything)
     exporter.file.write_bytes(saved)
     with exporter.redis() as redis:
@@ -267,7 +267,7 @@ def test_plain_redis_loads_an_export_that_omits_what_needs_modules(exporter):
 
     output, _ = exporter.run("export", exporter.file, "--force", "--from", series, "--omit", "json,cuckoo")
     assert b"Left out: 3 JSON documents, 1 cuckoo filter.\nThe file has 1 search index, 1 Bloom filter," in output
-    assert b"use --omit indexes,json,bloom,cuckoo,cms,topk,tdigest." in output
+    assert b"use --omit indexes,json,bloom,cuckoo,cms,topk,tdigest,timeseries." in output
     written = exporter.file.read_bytes()
     assert b"{c}bloom" in written and b"found" in written
     assert not any(name in written for name in (b"{a}small", b"{b}wide", b"{a}cuckoo"))

@@ -1,6 +1,6 @@
-/* fuzz_sketch.c -- commands on count-min sketches, top-k, t-digests and suggestions that are loaded
- * from RDB fields, or that are any bytes at all. The first byte chooses the type, the way and the
- * version.
+/* fuzz_sketch.c -- commands on count-min sketches, top-k, t-digests, suggestions and time series
+ * that are loaded from RDB fields, or that are any bytes at all. The first byte chooses the type,
+ * the way and the version.
  *
  * Every command gives one whole reply, and an error changes nothing. A value that a codec accepts
  * is never found damaged, and its encoding reads back as the same.
@@ -8,6 +8,7 @@
 #include "base/level.h"
 #include "command/meter.h"
 #include "command/module_types.h"
+#include "command/series/series.h"
 #include "fuzz/fuzz.h"
 #include "kv/block/block_array.h"
 #include "kv/keyspace/keyspace_change.h"
@@ -39,6 +40,18 @@ static const struct form suggestions = {
     "ft.suglen k ; ft.sugget k a withscores withpayloads ; ft.sugget k äb fuzzy trim max 3 ; "
     "ft.sugadd k a 1 incr ; ft.sugadd k Bb 2 payload p ; ft.sugdel k a ; ft.sugget k b fuzzy ;"};
 
+/* The choices from SERIES_CHOICE on are the versions 2 to 9, and the last one damages blocks. A
+ * loaded rule is live if its destination is "d". */
+enum { SERIES_CHOICE = 244, SERIES_DAMAGE_CHOICE = 252 };
+static const char series_preparation[] =
+    "ts.create k labels a b ; ts.create d ; ts.createrule k d aggregation twa 5000 ;";
+static const struct form series = {
+    VALUE_TYPE_SERIES,
+    "ts.info k debug ; ts.get k ; ts.get d latest ; ts.range k - + ; ts.revrange k 7 9000 count 9 "
+    "; ts.range k - + aggregation twa 1000 ; ts.add k 3 1 on_duplicate sum ; ts.add k 4001 nan ; "
+    "ts.incrby k 1 timestamp 99999 ; ts.add k 9223372036854775807 2 ; ts.del k 100 8000 ; "
+    "ts.alter k retention 10 ; ts.del k 9000 + ; ts.range d - + latest ; ts.deleterule k d ;"};
+
 static void run(struct command_context *context, bool is_loaded)
 {
     const uint64_t hash = keyspace_state_hash(context->keyspace);
@@ -52,6 +65,7 @@ static void run(struct command_context *context, bool is_loaded)
     FUZZ_CHECK(reply_skip(bytes, &consumed) == PARSE_DONE && consumed == bytes.size);
     FUZZ_CHECK(bytes.bytes[0] != '-' || keyspace_state_hash(context->keyspace) == hash);
     FUZZ_CHECK(!is_loaded || !reply_is_error(bytes, "ERR the value of this key is damaged"));
+    FUZZ_CHECK(!is_loaded || !reply_is_error(bytes, "ERR TSDB: the value of this key is damaged"));
     context->reply = NULL;
     buf_deinit(&out);
 }
@@ -101,16 +115,41 @@ static bool load(struct keyspace *keyspace, const struct form *form, struct slic
     return true;
 }
 
+/* Fills the prepared series with several chunks. Each four bytes of the input then replace a byte
+ * of a block, or remove the rest of it. */
+static void damage_series(struct keyspace *keyspace, struct slice input)
+{
+    struct keyspace_change change;
+    struct sample samples[1500];
+    struct container *container =
+        keyspace_change_begin(&change, keyspace, 0, SLICE_LITERAL("k"), VALUE_TYPE_SERIES);
+    for (int i = 0; i < 1500; i++) {
+        samples[i] = (struct sample){i * 10, 1.0 / (i + 1)};
+    }
+    FUZZ_CHECK(series_append(container, samples, 1500));
+    for (const uint8_t *at = input.bytes; input.size >= 4; at += 4, input.size -= 4) {
+        const uint32_t number = at[0] % 8;
+        const uint32_t size = (uint32_t)blocks_get(container, number).size;
+        const uint32_t offset = size == 0 ? 0 : (uint32_t)(at[1] << 8 | at[2]) % size;
+        const uint32_t replaced = at[0] >= 248 ? size - offset : size > 0;
+        blocks_splice(container, (struct block_range){number, offset, replaced},
+                      slice_of(at + 3, 1));
+    }
+    (void)keyspace_change_end(&change);
+}
+
 static void check_round_trip(struct keyspace *keyspace, const struct form *form, bool is_loaded)
 {
     struct buf once = {0};
     struct buf twice = {0};
-    module_type_of(form->type)->codec.write(find(keyspace), &once);
+    module_write(&once, find(keyspace), (struct module_key){0});
     if (is_loaded) {
-        FUZZ_CHECK(load(keyspace, form, buf_slice(&once), false,
-                        module_type_of(form->type)->codec.version));
-        module_type_of(form->type)->codec.write(find(keyspace), &twice);
-        FUZZ_CHECK(slice_equals(buf_slice(&once), buf_slice(&twice)));
+        struct bytes_reader fields = bytes_reader_of(buf_slice(&once));
+        const uint32_t version = (uint32_t)(rdb_get_length(&fields) % RDB_MODULE_VERSIONS);
+        FUZZ_CHECK(load(keyspace, form, slice_of(fields.at, bytes_left(&fields)), false, version));
+        module_write(&twice, find(keyspace), (struct module_key){0});
+        /* Loading joins the chunks that edits have split. fuzz_dump.c compares series. */
+        FUZZ_CHECK(form == &series || slice_equals(buf_slice(&once), buf_slice(&twice)));
     }
     buf_deinit(&once);
     buf_deinit(&twice);
@@ -122,13 +161,25 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_quiet();
     struct slice input = slice_of(data, size);
     const uint8_t choice = fuzz_take_byte(&input);
-    const bool suggests = choice >= SUGGESTIONS_CHOICE;
-    const struct form *form = suggests ? &suggestions : &forms[choice % FORMS];
-    const bool is_raw = !suggests && choice / FORMS % 2 == 1;
+    const struct form *form = &forms[choice % FORMS];
+    bool is_raw = choice / FORMS % 2 == 1;
+    uint32_t version = choice >= 128;
     struct keyspace *keyspace = keyspace_create(1);
     keyspace_set_settings(keyspace, LEVEL_LATEST, 0);
-    if (load(keyspace, form, input, is_raw,
-             suggests ? choice - (uint32_t)SUGGESTIONS_CHOICE : choice >= 128)) {
+    if (choice >= SUGGESTIONS_CHOICE) {
+        form = &suggestions;
+        is_raw = false;
+        version = choice - (uint32_t)SUGGESTIONS_CHOICE;
+    } else if (choice >= SERIES_CHOICE) {
+        form = &series;
+        is_raw = choice == SERIES_DAMAGE_CHOICE;
+        version = choice - (uint32_t)SERIES_CHOICE + 2;
+        run_all(keyspace, slice_of_string(series_preparation), true);
+    }
+    if (choice == SERIES_DAMAGE_CHOICE) {
+        damage_series(keyspace, input);
+    }
+    if (choice == SERIES_DAMAGE_CHOICE || load(keyspace, form, input, is_raw, version)) {
         run_all(keyspace, slice_of_string(form->commands), !is_raw);
         check_round_trip(keyspace, form, !is_raw);
     }

@@ -9,7 +9,9 @@ YEAR_2100_MS = 4102444800000
 
 
 def length(number: int) -> bytes:
-    return bytes([number]) if number < 64 else b"\x81" + struct.pack(">Q", number)
+    if number < 1 << 14:
+        return bytes([number]) if number < 64 else struct.pack(">H", 0x4000 | number)
+    return b"\x80" + struct.pack(">I", number) if number < 1 << 32 else b"\x81" + struct.pack(">Q", number)
 
 
 def text(data: bytes) -> bytes:

@@ -20,7 +20,7 @@ from lib.cluster import PATIENCE_SECONDS, Client, Cluster, environment, redis_se
 
 PRICE = "redis.register_function('price', function() return %d end)"
 GOOD = rdb(string(b"a"), string(b"b"))
-MODULE_KEY = key(7, b"series", module("TSDB-TYPE", 6, b"samples"))
+MODULE_KEY = key(7, b"series", module("graphdata", 6, b"nodes"))
 OPTIONS = {
     "proto-max-bulk-len": "512mb",
     "command-max-growth": "1gb",
@@ -145,7 +145,7 @@ def test_what_the_cluster_would_refuse_removes_nothing(rig):
     rig("CONFIG", "SET", "proto-max-bulk-len", "1mb")
     broken = "#!lua name=broken\nredis.register_function('f')"
     for data, says in (
-        (rdb(string(b"a"), MODULE_KEY), "module TSDB-TYPE"),
+        (rdb(string(b"a"), MODULE_KEY), "module graphdata"),
         (rdb(string(b"a"), b"\xfe\x10", string(b"b")), "databases 0 to 15"),
         (rdb(string(b"a"), library("broken", "this is not Lua")), "name=broken"),
         (rdb(string(b"a"), key(20, b"set", text(b"no listpack"))), "its value is damaged"),

@@ -1,4 +1,4 @@
-"""module_values.py -- JSON, filters, sketches and indexes for the tests that save and load data."""
+"""module_values.py -- the types of modules, and indexes, for the tests that save and load data."""
 
 import json
 
@@ -8,7 +8,7 @@ from .resp import Client
 HOLD_LEVEL = "--max-feature-level=4"
 
 
-def write_module_values(client: Client, prefix: str) -> list[str]:
+def write_module_values(client: Client, prefix: str, has_series: bool = True) -> list[str]:
     """Writes a small value of each type, and one that is stored in parts. Returns their keys."""
     keys = []
     for size in (10, 20000):
@@ -22,6 +22,10 @@ def write_module_values(client: Client, prefix: str) -> list[str]:
             keys.append(f"{prefix}{create[0]}-{size}")
             for name, *arguments in (create, change):
                 client.ask(name, keys[-1], *arguments)
+        if has_series:
+            keys.append(f"{prefix}TS.CREATE-{size}")
+            client.ask("TS.CREATE", keys[-1], "LABELS", "size", size)
+            client.ask("TS.MADD", *(word for i in range(size // 10) for word in (keys[-1], i, i / 7)))
     return keys
 
 

@@ -52,7 +52,7 @@ def test_it_is_upgraded_node_by_node_under_load_and_its_files_open(build, old, s
         archiver = archive.follow(cluster)
         archiver.wait_for_set()
         with first.client() as client:
-            write_module_values(client, "value-")
+            write_module_values(client, "value-", has_series=False)
             define_index(client)
             indexed = write_indexed(client)
         old_results = write_corrected(cluster, "old")

@@ -55,7 +55,7 @@ class ContendedLoad(ColdLoad):
 def fill(cluster):
     with cluster.client() as client:
         eventually("all shards have JSON", lambda: client.ask("JSON.MGET", "a", "b", "c", "$"))
-        write_module_values(client, "value-")
+        write_module_values(client, "value-", has_series=False)
         define_index(client)
         write_indexed(client)
         keys = range(KEYS * len(cluster.shards))

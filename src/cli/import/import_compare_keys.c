@@ -4,6 +4,7 @@
  * and then the cluster, whose question can depend on the source's reply. A batch therefore takes a
  * few round trips, and no command reads more than one page of a value, or one JSON document.
  */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,6 +51,7 @@ enum step {
     STEP_SIZE,
     STEP_PAGE,
     STEP_DOCUMENT,
+    STEP_SAMPLES,
     STEP_FIELD_TIMES, /* of the hash fields in the last page */
     STEP_LAST_ID,
     STEP_GROUPS,
@@ -64,7 +66,7 @@ struct key {
     uint64_t size;
     uint64_t at;        /* elements that were compared; bytes, for a string */
     uint64_t page;      /* the size of the next page, in the same unit */
-    char cursor[48];    /* of the next page: a scan cursor or a stream ID; "" after the last page */
+    char cursor[48];    /* of the next page: a scan cursor, ID or time; "" after the last page */
     redisReply *fields; /* owned: the last page of a hash, for STEP_FIELD_TIMES */
     const char *why;    /* the difference, for STEP_RECHECK */
 };
@@ -152,6 +154,14 @@ static void ask(const struct comparison *comparison, const struct key *key, cons
     case STEP_DOCUMENT:
         (void)import_pipeline_ask(query, types[key->type].page, key->name);
         return;
+    case STEP_SAMPLES:
+        (void)import_pipeline_begin(query, module_type_of(key->type)->samples_command, 5);
+        import_pipeline_add(query, key->name);
+        import_pipeline_add_text(query, key->cursor);
+        import_pipeline_add_text(query, "+");
+        import_pipeline_add_text(query, "COUNT");
+        import_pipeline_add_number(query, PAGE_ELEMENTS_MAX);
+        return;
     case STEP_PAGE:
         if (there != NULL && types[key->type].lookup != NULL) {
             ask_members(key, scanned(there), query);
@@ -204,6 +214,18 @@ static bool have_same_scores(const redisReply *a, const redisReply *b)
                   strtod(ours, NULL) == strtod(theirs, NULL);
     }
     return is_same;
+}
+
+/* Versions of RedisTimeSeries differ in how they write numbers. */
+static bool are_same_sample(const redisReply *a, const redisReply *b)
+{
+    if (a->elements != 2 || b->elements != 2 || a->element[1]->str == NULL ||
+        b->element[1]->str == NULL || !are_same(a->element[0], b->element[0])) {
+        return false;
+    }
+    const double theirs = strtod(a->element[1]->str, NULL);
+    const double ours = strtod(b->element[1]->str, NULL);
+    return ours == theirs || (isnan(ours) && isnan(theirs));
 }
 
 /* Versions of RedisJSON differ in how they write numbers, and in the order of members. */
@@ -368,7 +390,8 @@ static const char *check_size(const struct comparison *comparison, struct key *k
         for (size_t i = 0; is_same && i < MODULE_TYPE_FIELDS_MAX && fields[i] != NULL; i++) {
             is_same = have_same_field(there, here, fields[i]);
         }
-        key->step = STEP_DONE;
+        key->step = about->samples_command != NULL ? STEP_SAMPLES : STEP_DONE;
+        (void)snprintf(key->cursor, sizeof(key->cursor), "-");
         return is_same ? NULL : "its parameters or its count differ in the cluster";
     }
     key->step = types[key->type].page != NULL ? STEP_PAGE : STEP_DONE;
@@ -377,6 +400,22 @@ static const char *check_size(const struct comparison *comparison, struct key *k
     (void)snprintf(key->cursor, sizeof(key->cursor), "%s",
                    key->type == VALUE_TYPE_STREAM ? "-" : "0");
     return are_same(there, here) ? NULL : "its size differs in the cluster";
+}
+
+static const char *check_samples(const struct comparison *comparison, struct key *key,
+                                 const redisReply *there, const redisReply *here)
+{
+    bool is_same = there->type == REDIS_REPLY_ARRAY && here->type == REDIS_REPLY_ARRAY &&
+                   there->elements == here->elements;
+    for (size_t i = 0; is_same && i < there->elements; i++) {
+        is_same = are_same_sample(there->element[i], here->element[i]);
+    }
+    const long long last = is_same && there->elements == PAGE_ELEMENTS_MAX
+                               ? there->element[PAGE_ELEMENTS_MAX - 1]->element[0]->integer
+                               : INT64_MAX;
+    key->step = comparison->is_full && last < INT64_MAX ? STEP_SAMPLES : STEP_DONE;
+    (void)snprintf(key->cursor, sizeof(key->cursor), "%llu", (unsigned long long)last + 1);
+    return is_same ? NULL : "its samples differ in the cluster";
 }
 
 /* Takes ownership of *there if the next step needs it. */
@@ -431,6 +470,8 @@ static const char *check(struct comparison *comparison, struct key *key, redisRe
     case STEP_DOCUMENT:
         key->step = STEP_DONE;
         return are_same_document(*there, here) ? NULL : "its value differs in the cluster";
+    case STEP_SAMPLES:
+        return check_samples(comparison, key, *there, here);
     case STEP_PAGE:
         return check_page(comparison, key, there, here);
     case STEP_FIELD_TIMES:

@@ -16,6 +16,7 @@ struct import_control {
     bool is_paused;        /* CLIENT PAUSE was sent, and not refused */
     int64_t paused_ms;     /* when it was last sent */
     bool is_quorum;        /* as import_control_check_distinct has found */
+    bool has_told_series_options;
 };
 
 /* What INFO reports about the source. */

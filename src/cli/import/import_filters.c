@@ -51,20 +51,39 @@ static const struct creator *find_creator(struct slice verb)
 
 /* ---- The source ---- */
 
-/* The value that follows a name among the arguments of RedisBloom in MODULE LIST; or NULL. */
-static const redisReply *find_argument(const redisReply *modules, const char *name)
+/* The value that follows a name among the arguments of a module in MODULE LIST; or NULL. */
+static const redisReply *find_argument(const redisReply *modules, const char *owner,
+                                       const char *name)
 {
     for (size_t i = 0; name != NULL && i < modules->elements; i++) {
         const redisReply *module = ctl_reply_field(modules->element[i], "name");
         const redisReply *words = ctl_reply_field(modules->element[i], "args");
-        const bool is_bloom = module != NULL && slice_is_word(import_reply_text(module), "bf");
-        for (size_t k = 0; is_bloom && words != NULL && k + 1 < words->elements; k += 2) {
+        const bool is_owner = module != NULL && slice_is_word(import_reply_text(module), owner);
+        for (size_t k = 0; is_owner && words != NULL && k + 1 < words->elements; k += 2) {
             if (slice_is_word(import_reply_text(words->element[k]), name)) {
                 return words->element[k + 1];
             }
         }
     }
     return NULL;
+}
+
+bool import_ask_module_options(struct import_control *control, const char *pattern,
+                               struct import_pipeline *query)
+{
+    (void)import_pipeline_begin(query, "CONFIG", 2);
+    import_pipeline_add_text(query, "GET");
+    import_pipeline_add_text(query, pattern);
+    (void)import_pipeline_ask(query, "MODULE", SLICE_LITERAL("LIST"));
+    return import_control_query(control, query);
+}
+
+const redisReply *import_find_module_option(const struct import_pipeline *query, const char *name,
+                                            const char *module, const char *argument)
+{
+    const redisReply *value = ctl_reply_field(query->replies[0], name);
+    value = value != NULL ? value : find_argument(query->replies[1], module, argument);
+    return value != NULL && value->str != NULL ? value : NULL;
 }
 
 bool import_filters_prepare(struct import_filters *filters, struct import_control *control,
@@ -75,21 +94,16 @@ bool import_filters_prepare(struct import_filters *filters, struct import_contro
     }
     struct import_report *report = control->source->report;
     struct import_pipeline query = {.count = 0};
-    (void)import_pipeline_begin(&query, "CONFIG", 2);
-    import_pipeline_add_text(&query, "GET");
-    import_pipeline_add_text(&query, "[bc]f-*");
-    (void)import_pipeline_ask(&query, "MODULE", SLICE_LITERAL("LIST"));
-    filters->is_read = import_control_query(control, &query);
+    filters->is_read = import_ask_module_options(control, "[bc]f-*", &query);
     if (filters->is_read && (query.replies[0]->type == REDIS_REPLY_ERROR ||
                              query.replies[1]->type == REDIS_REPLY_ERROR)) {
         import_report_note(report, "the source refused CONFIG GET or MODULE LIST, so new filters "
                                    "may get the standard defaults and not the source's");
     }
     for (size_t i = 0; filters->is_read && i < IMPORT_FILTER_SETTINGS; i++) {
-        const redisReply *value = ctl_reply_field(query.replies[0], settings[i].name);
-        value = value != NULL ? value : find_argument(query.replies[1], settings[i].argument);
-        if (value == NULL || value->str == NULL ||
-            strtod(value->str, NULL) == settings[i].standard) {
+        const redisReply *value =
+            import_find_module_option(&query, settings[i].name, "bf", settings[i].argument);
+        if (value == NULL || strtod(value->str, NULL) == settings[i].standard) {
             continue;
         }
         (void)snprintf(filters->values[i], sizeof(filters->values[i]), "%s", value->str);

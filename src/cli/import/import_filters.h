@@ -22,6 +22,16 @@ struct import_filters {
 bool import_filters_prepare(struct import_filters *filters, struct import_control *control,
                             struct slice verb);
 
+/* Asks a source for the options that match a pattern, and for its modules. Returns as
+ * import_control_query, and the caller clears the query. */
+bool import_ask_module_options(struct import_control *control, const char *pattern,
+                               struct import_pipeline *query);
+
+/* Finds an option in those replies, or else the argument of a module, which may be NULL. Returns
+ * NULL if the source has neither. */
+const redisReply *import_find_module_option(const struct import_pipeline *query, const char *name,
+                                            const char *module, const char *argument);
+
 /* What to make of a command: verb, key, options, "ITEMS" if needed, and the original's rest. For
  * RESERVE, the options come last. */
 struct import_filter_form {

@@ -16,6 +16,7 @@
 #include "cli/import/import_interrupt.h"
 #include "cli/import/import_load.h"
 #include "cli/import/import_memory.h"
+#include "cli/import/import_series.h"
 
 enum { TICK_MS = 500, CHECK_MASTERS_MS = 2000 };
 
@@ -119,6 +120,19 @@ static enum ctl_exit prepare_target(struct import_live *live, const struct impor
     return answer == CTL_OK && live->must_empty ? import_target_empty(&live->target) : answer;
 }
 
+static enum ctl_exit check_series(struct import_live *live)
+{
+    if (live->target.report->has_distant_rule) {
+        import_report_say(live->target.report,
+                          "quorumctl: the import cannot follow the source, because %s. Import "
+                          "into a cluster in which one shard has all slots, and run quorumctl "
+                          "rebalance afterwards; or import an RDB file.",
+                          import_distant_rule);
+        return CTL_NO;
+    }
+    return import_series_check_options(&live->feeds[0].control) ? CTL_OK : CTL_NO;
+}
+
 static enum ctl_exit load(struct import_live *live)
 {
     struct import_content *files = mem_alloc_zeroed(live->feeds_count, sizeof(*files));
@@ -152,7 +166,7 @@ static enum ctl_exit load(struct import_live *live)
     }
     mem_free(files);
     mem_free(databases);
-    return answer;
+    return answer == CTL_OK ? check_series(live) : answer;
 }
 
 /* The masters send their data one after the other, so only one of them forks at a time. */

@@ -8,6 +8,7 @@
 #include "cli/import/import_interrupt.h"
 #include "cli/import/import_parts.h"
 #include "cli/import/import_search.h"
+#include "cli/import/import_series.h"
 #include "cli/import/import_split.h"
 #include "cli/import/import_value.h"
 #include "command/value_types.h"
@@ -123,11 +124,11 @@ static struct import_plan plan_module(const struct import_target *target,
         import_split_is_possible(item, target->bulk_max)) {
         return (struct import_plan){.way = IMPORT_WAY_PARTS};
     }
-    return fits ? (struct import_plan){.way = IMPORT_WAY_WHOLE}
-                : refuse(
-                      item->is_document
-                          ? "the names in one of its paths exceed proto-max-bulk-len"
-                          : "the sketch exceeds one write, and also proto-max-bulk-len or 250 MB");
+    return fits
+               ? (struct import_plan){.way = IMPORT_WAY_WHOLE}
+               : refuse(item->is_document
+                            ? "the names in one of its paths exceed proto-max-bulk-len"
+                            : "the value exceeds one write, and also proto-max-bulk-len or 250 MB");
 }
 
 static struct import_plan plan_key(const struct import_target *target,
@@ -212,6 +213,7 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
     } else if (item->kind == IMPORT_RDB_INDEX) {
         return import_search_create(target, item->index);
     } else if (item->kind == IMPORT_RDB_KEY) {
+        import_series_note_key(target, item);
         /* A hash disappears with its last field, so the key's own time says too little. */
         if (picks != NULL && !plan.size.may_vanish) {
             import_picks_offer(picks, item);

@@ -387,9 +387,31 @@ static bool is_complete(struct builder *builder, const char *name, const struct 
     return is_equal;
 }
 
+/* The payload's checksum proves that all of it has arrived. The value gets its own name at once,
+ * because a time series with compaction rules cannot be renamed. */
+static void restore_payload(const struct sender *sender, const struct import_rdb_item *item)
+{
+    struct reply writer = {
+        .out = import_target_add(shard_of(sender), sender->database, &sender->target->report->keys),
+        .protocol = REPLY_RESP2};
+    reply_array(&writer, 6);
+    reply_bulk_string(&writer, "EVAL");
+    reply_bulk_string(&writer, "return redis.call('RESTORE', KEYS[1], ARGV[1], "
+                               "redis.call('GET', KEYS[2]), 'REPLACE', 'ABSTTL')");
+    reply_bulk_string(&writer, "2");
+    reply_bulk(&writer, item->key);
+    reply_bulk(&writer, sender->key);
+    reply_bulk_integer(&writer, item->expiry_ms);
+    import_target_add_removal(shard_of(sender), sender->database, sender->key);
+}
+
 static void publish(struct builder *builder, const struct import_rdb_item *item)
 {
     struct sender *sender = &builder->sender;
+    if (import_split_gathers_payload(item)) {
+        restore_payload(sender, item);
+        return;
+    }
     struct slice temporary = sender->key;
     struct arguments arguments = {.count = 0};
     add(sender, SLICE_LITERAL("PERSIST"), &arguments, NULL);

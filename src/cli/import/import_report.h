@@ -21,10 +21,13 @@ struct import_report {
     uint64_t libraries;
     uint64_t scripts;
     uint64_t indexes;
-    uint64_t commands;  /* changes that followed the whole data */
-    uint64_t lost;      /* keys and commands that the cluster lacks */
-    uint64_t unchecked; /* changes that were applied, but whose replies were lost */
-    bool has_seen_json; /* a document or a JSON command */
+    uint64_t commands;    /* changes that followed the whole data */
+    uint64_t lost;        /* keys and commands that the cluster lacks */
+    uint64_t unchecked;   /* changes that were applied, but whose replies were lost */
+    bool has_seen_json;   /* a document or a JSON command */
+    bool has_seen_series; /* these three are for import_series.h */
+    bool has_seen_rule;
+    bool has_distant_rule;
     bool has_lost_index;
     struct import_reason reasons[IMPORT_REASONS_MAX];
     uint32_t reasons_count;

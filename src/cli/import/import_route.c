@@ -8,6 +8,7 @@
 #include "cli/import/import_aof.h"
 #include "cli/import/import_keys.h"
 #include "cli/import/import_search.h"
+#include "cli/import/import_series.h"
 #include "cli/import/import_shards.h"
 
 enum { NAME_BYTES_SHOWN = 64 };
@@ -62,7 +63,7 @@ static struct route find_route(struct import_target *target, const struct resp_c
     static const char *const definitions[] = {"function", "script", NULL};
     static const char *const removals[] = {"del", "unlink", NULL};
     /* A server records MSETNX only if it has set all keys. */
-    static const char *const assignments[] = {"mset", "msetnx", "json.mset", NULL};
+    static const char *const assignments[] = {"mset", "msetnx", "json.mset", "ts.madd", NULL};
     struct slice verb = command->arguments[0];
     struct route route = {.way = TO_ONE, .shard = import_target_at(target, 0)};
     if (target->shards == NULL || is_one_of(verb, definitions)) {
@@ -73,6 +74,9 @@ static struct route find_route(struct import_target *target, const struct resp_c
         route.way = import_search_deletes_keys(command) && !has_all_keys ? NOWHERE : TO_ONE;
         route.why_not = "it deletes keys that it does not name";
         return route;
+    }
+    if (target->report->has_distant_rule && import_series_follows_rules(verb)) {
+        return (struct route){.way = NOWHERE, .why_not = import_distant_rule};
     }
     if (target->shards->sole_owner != NULL) {
         route.shard = target->shards->sole_owner;
@@ -132,9 +136,9 @@ static int compare_keys(const void *one, const void *other)
     return order != 0 ? order : (a > b) - (a < b);
 }
 
-/* The values for one document stay together, because JSON.MSET checks their paths together. */
-static void split_by_document(struct import_target *target, uint64_t database,
-                              const struct resp_command *command)
+/* The values for one key stay together, because JSON.MSET checks their paths together. */
+static void split_triples(struct import_target *target, uint64_t database,
+                          const struct resp_command *command)
 {
     const uint32_t count = command->arguments_count / 3;
     const struct slice **keys = mem_alloc(count * sizeof(const struct slice *));
@@ -165,10 +169,12 @@ bool import_route_add(struct import_target *target, uint64_t database,
     const struct slice *words = command->arguments;
     struct route route = find_route(target, command);
     uint64_t *taken = &target->report->commands; /* only the first piece is counted */
+    struct slice script[IMPORT_SERIES_RENAME_WORDS];
+    const struct resp_command sent = import_series_rename(target->report, command, script);
     switch (route.way) {
     case TO_ONE:
-        put(import_target_add(route.shard, database, taken), words[0], words + 1,
-            command->arguments_count - 1);
+        put(import_target_add(route.shard, database, taken), sent.arguments[0], sent.arguments + 1,
+            sent.arguments_count - 1);
         break;
     case TO_ALL:
         for (uint32_t i = 0; i < import_target_count(target); i++, taken = NULL) {
@@ -178,7 +184,7 @@ bool import_route_add(struct import_target *target, uint64_t database,
         break;
     case BY_KEY:
         if (route.step == 3) {
-            split_by_document(target, database, command);
+            split_triples(target, database, command);
             break;
         }
         for (uint32_t i = 1; i < command->arguments_count; i += route.step, taken = NULL) {

@@ -206,15 +206,9 @@ static bool split_filter(const struct import_splitter *splitter, const struct co
     return is_sent;
 }
 
-/* The checksum of the payload proves that all of it has arrived. */
 static bool split_payload(const struct import_splitter *splitter,
                           const struct import_rdb_item *item)
 {
-    const struct slice restore[] = {
-        SLICE_LITERAL("EVAL"),
-        SLICE_LITERAL("return redis.call('RESTORE', KEYS[1], 0, redis.call('GET', KEYS[1]), "
-                      "'REPLACE')"),
-        SLICE_LITERAL("1"), splitter->key};
     struct buf payload = {0};
     import_put_payload(&payload, item);
     const struct slice all = buf_slice(&payload);
@@ -224,10 +218,16 @@ static bool split_payload(const struct import_splitter *splitter,
                        slice_of(all.bytes + at, min_u64(splitter->part_bytes, all.size - at)));
     }
     buf_deinit(&payload);
-    return is_sent && splitter->send(splitter->context, restore, 4);
+    return is_sent;
 }
 
 /* ---- All types ---- */
+
+bool import_split_gathers_payload(const struct import_rdb_item *item)
+{
+    return item->module != NULL && item->module->type != VALUE_TYPE_JSON &&
+           !is_filter(item->module->type);
+}
 
 bool import_split_is_possible(const struct import_rdb_item *item, uint64_t bulk_max)
 {

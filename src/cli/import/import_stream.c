@@ -14,6 +14,7 @@
 #include "cli/import/import_load.h"
 #include "cli/import/import_route.h"
 #include "cli/import/import_search.h"
+#include "cli/import/import_series.h"
 
 void import_stream_begin(struct import_stream *stream, uint64_t database)
 {
@@ -202,18 +203,25 @@ static const char *find_obstacle(uint64_t database, const struct import_target *
     return database >= LIMIT_DATABASES ? import_no_such_database : NULL;
 }
 
+/* Asks a running source for the settings that a command depends on. False: it has failed. */
+static bool ask_source(struct import_stream *stream, struct slice verb)
+{
+    return import_series_check_options(stream->control) &&
+           (import_is_json_command(verb)
+                ? import_json_prepare(&stream->rewrite.json, stream->control)
+                : import_filters_prepare(&stream->rewrite.filters, stream->control, verb));
+}
+
 static void send_command(struct import_stream *stream, struct import_target *target,
                          const struct resp_command *original)
 {
     const struct slice *words = original->arguments;
-    const bool is_json = import_is_json_command(words[0]);
-    if (stream->control != NULL &&
-        !(is_json ? import_json_prepare(&stream->rewrite.json, stream->control)
-                  : import_filters_prepare(&stream->rewrite.filters, stream->control, words[0]))) {
+    import_series_note_command(target->report, original);
+    if (stream->control != NULL && !ask_source(stream, words[0])) {
         stream->has_failed = true;
         return;
     }
-    target->report->has_seen_json |= is_json;
+    target->report->has_seen_json |= import_is_json_command(words[0]);
     stream->rewrite.keeps_producers = target->limits.level >= LEVEL_LATER_STREAMS;
     const struct resp_command *command = import_rewrite(&stream->rewrite, original);
     enum route route = target->has_only ? route_of(stream, original, target->only) : ROUTE_SEND;

@@ -301,7 +301,7 @@ void import_one_note_refusal(struct import_target *target, uint32_t number, cons
         bool is_group = slice_is_word(verb, "xgroup") && command.arguments_count > 2;
         is_code = slice_is_word(verb, "function") || slice_is_word(verb, "script");
         const bool has_key = slice_is_word(verb, "eval") && command.arguments_count > 3 &&
-                             slice_is_word(command.arguments[2], "1");
+                             !slice_is_word(command.arguments[2], "0");
         name = command.arguments[has_key ? 3 : is_group ? 2 : command.arguments_count > 1];
         /* The source has recorded the command, so it did not give these errors itself. */
         const bool may_be_created = strstr(error, "must be created at the root") != NULL ||

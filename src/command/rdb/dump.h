@@ -16,11 +16,14 @@
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/value.h"
 
+struct command_context;
+
 /* Appends the payload of a value: the same bytes for the same value on every node. epoch_ms: what
- * the log's clock shows at Unix time 0. */
+ * the log's clock shows at Unix time 0. As in Redis, it omits the links of a time series. */
 void dump_write(const struct value *value, int64_t epoch_ms, struct buf *out);
 
-/* The same as Redis 7.0 reads it, whatever the value: a hash without the times of its fields. */
+/* The same as Redis 7.0 reads it, whatever the value: a hash without the times of its fields.
+ * It keeps the links of a time series. */
 void dump_write_plain(const struct value *value, struct buf *out);
 
 /* Its two parts between which a database file has the key: the type, and what follows it. */
@@ -46,16 +49,21 @@ enum value_type dump_measure_module(const struct keyspace *keyspace, struct slic
 /* What was read. Zeroed, or as dump_read left it, it can be released. */
 struct dump_value {
     enum value_type type;
-    struct buf text;             /* of a string */
-    struct container *container; /* of the other types; NULL it when it was taken over */
-    bool is_over;                /* a hash of whose fields none is there any more */
-    const char *problem;         /* why the value was refused; static, and may be NULL */
+    struct buf text;                     /* of a string */
+    struct container *container;         /* of the other types; NULL it when it was taken over */
+    bool is_over;                        /* a hash of whose fields none is there any more */
+    const char *problem;                 /* why the value was refused; static, and may be NULL */
+    const struct command_context *payer; /* of dump_read_for */
 };
 
 /* Reads an intact payload. Untrusted: RESULT_CORRUPT for anything malformed, for members twice and
  * for containers without any. Release *out in either case. */
 MUST_CHECK enum result dump_read(const struct keyspace *keyspace, struct slice payload,
                                  struct dump_value *out);
+/* The same for a command, which pays for the work that dump_measure_module does not show. */
+MUST_CHECK enum result dump_read_for(const struct command_context *payer,
+                                     const struct keyspace *keyspace, struct slice payload,
+                                     struct dump_value *out);
 void dump_release(struct dump_value *value);
 
 #endif

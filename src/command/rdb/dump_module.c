@@ -24,12 +24,21 @@ static enum value_type find_type(const struct keyspace *keyspace, uint64_t id)
                : VALUE_TYPE_COUNT;
 }
 
-void dump_put_module(struct buf *out, const struct container *container)
+void module_write(struct buf *out, const struct container *container, struct module_key key)
 {
     const struct module_codec *codec = &module_type_of(container->type)->codec;
-    rdb_put_length(out, rdb_module_id(value_type_name(container->type), codec->version));
-    codec->write(container, out);
+    if (codec->write_key != NULL) {
+        codec->write_key(container, key, out);
+    } else {
+        module_put_id(out, container->type, codec->version);
+        codec->write(container, out);
+    }
     rdb_put_length(out, RDB_MODULE_END);
+}
+
+void dump_put_module(struct buf *out, const struct container *container)
+{
+    module_write(out, container, (struct module_key){0});
 }
 
 static const char *read_fields(struct module_reader fields, uint64_t id,
@@ -62,7 +71,7 @@ void dump_get_module(struct dump_reader *reader, const struct keyspace *keyspace
         const uint64_t room =
             is_strict || out->type == VALUE_TYPE_JSON ? reader->room : BLOCK_ARRAY_BYTES_MAX;
         const struct module_reader fields = {
-            .bytes = &reader->bytes, .is_strict = is_strict, .room = room};
+            .bytes = &reader->bytes, .is_strict = is_strict, .room = room, .payer = out->payer};
         out->container = keyspace_create_container(keyspace, out->type);
         out->problem = read_fields(fields, id, out->container);
     }

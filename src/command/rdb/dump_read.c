@@ -158,6 +158,12 @@ static void read_any(struct dump_reader *reader, const struct keyspace *keyspace
 
 enum result dump_read(const struct keyspace *keyspace, struct slice payload, struct dump_value *out)
 {
+    return dump_read_for(NULL, keyspace, payload, out);
+}
+
+enum result dump_read_for(const struct command_context *payer, const struct keyspace *keyspace,
+                          struct slice payload, struct dump_value *out)
+{
     struct dump_reader reader = {
         .bytes = bytes_reader_of(slice_of(payload.bytes, payload.size - DUMP_FOOTER_BYTES)),
         .takes_padding = keyspace_level(keyspace) >= LEVEL_PADDED_LISTPACKS,
@@ -166,7 +172,8 @@ enum result dump_read(const struct keyspace *keyspace, struct slice payload, str
     const bool is_valkey = version_of(payload) >= DUMP_VERSION_OF_VALKEY;
     uint32_t type = dump_type_of(bytes_get_u8(&reader.bytes), is_valkey);
     const struct slice value = slice_of(reader.bytes.at, bytes_left(&reader.bytes));
-    *out = (struct dump_value){.problem = takes_newer ? dump_why_unsupported(type, value) : NULL};
+    *out = (struct dump_value){.problem = takes_newer ? dump_why_unsupported(type, value) : NULL,
+                               .payer = payer};
     if (out->problem != NULL) {
         return RESULT_CORRUPT;
     }

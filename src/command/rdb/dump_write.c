@@ -3,6 +3,7 @@
 #include "base/min_max.h"
 #include "base/pause.h"
 #include "command/rdb/dump_internal.h"
+#include "command/rdb/module_codec.h"
 #include "command/value_types.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -130,6 +131,12 @@ void dump_write(const struct value *value, int64_t epoch_ms, struct buf *out)
         hash_table_expiry(hash_table_of_const(value->container)) != NULL) {
         dump_put_timed_hash(out, value->container, epoch_ms);
         dump_put_footer_of(out, begin, DUMP_VERSION_TIMED);
+        return;
+    }
+    if (dump_plain_type(value) == RDB_MODULE) {
+        bytes_put_u8(out, RDB_MODULE);
+        module_write(out, value->container, (struct module_key){.omits_links = true});
+        dump_put_footer(out, begin);
         return;
     }
     if (value->type != VALUE_TYPE_STREAM || !dump_write_later_stream(value->container, out)) {

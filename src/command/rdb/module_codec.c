@@ -4,6 +4,7 @@
 #include "base/double_bytes.h"
 #include "base/pause.h"
 #include "base/rdb.h"
+#include "command/meter.h"
 
 bool module_require(struct module_reader *reader, bool condition, const char *problem)
 {
@@ -11,6 +12,13 @@ bool module_require(struct module_reader *reader, bool condition, const char *pr
         reader->problem = problem;
     }
     return reader->problem == NULL;
+}
+
+bool module_spend(struct module_reader *reader, uint64_t steps)
+{
+    return reader->problem == NULL &&
+           module_require(reader, reader->payer == NULL || command_spend(reader->payer, steps),
+                          "the work exceeds command-max-steps");
 }
 
 static bool is_whole(struct module_reader *reader)
@@ -44,6 +52,11 @@ struct slice module_get_string(struct module_reader *reader)
                                   ? rdb_get_text(reader->bytes, &reader->scratch, &reader->room)
                                   : slice_of(NULL, 0);
     return is_whole(reader) ? text : slice_of(NULL, 0);
+}
+
+void module_put_id(struct buf *out, enum value_type type, uint32_t version)
+{
+    rdb_put_length(out, rdb_module_id(value_type_name(type), version));
 }
 
 void module_put_integer(struct buf *out, uint64_t value)

@@ -139,7 +139,12 @@ static void put_key(const struct item *item, void *context)
         return;
     }
     put_name(writing, item, dump_plain_type(&value));
-    dump_put_plain(&value, &writing->file->out);
+    if (dump_plain_type(&value) == RDB_MODULE) {
+        module_write(&writing->file->out, value.container,
+                     (struct module_key){.name = keyspace_item_key(item)});
+    } else {
+        dump_put_plain(&value, &writing->file->out);
+    }
 }
 
 void rdb_file_put_keys(struct rdb_file *file, struct keyspace *keyspace)

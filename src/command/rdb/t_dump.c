@@ -4,8 +4,8 @@
 #include "command/command_support.h"
 #include "command/later_commands.h"
 #include "command/meter.h"
+#include "command/module_types.h"
 #include "command/rdb/dump.h"
-#include "command/value_types.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/types/container_types.h"
 
@@ -25,6 +25,18 @@ static bool may_convert(const struct command_context *context, enum value_type t
            command_spend(context, bytes / PAYLOAD_BYTES_A_STEP + bytes * codec_steps);
 }
 
+static bool may_write(const struct command_context *context, const struct value *value,
+                      uint64_t bytes)
+{
+    const struct module_type *module = module_type_of(value->type);
+    const struct module_price price = module != NULL && module->codec.price_writing != NULL
+                                          ? module->codec.price_writing(value->container)
+                                          : (struct module_price){0};
+    return may_convert(context, value->type, bytes + price.bytes) &&
+           (price.steps == 0 || command_spend(context, price.steps));
+}
+
+/* Only MIGRATE can add an argument. It keeps the links, so a rule survives if both keys move. */
 void handle_dump(struct command_context *context)
 {
     const struct item *item = command_find(context, 1);
@@ -34,12 +46,14 @@ void handle_dump(struct command_context *context)
     }
     uint64_t bytes = keyspace_item_data_bytes(item);
     struct value value = keyspace_item_value(context->keyspace, item);
-    if (!may_convert(context, value.type, bytes)) {
+    if (!may_write(context, &value, bytes)) {
         return;
     }
     size_t begin = reply_bulk_begin(context->reply);
     if (value.type == VALUE_TYPE_STREAM && keyspace_level(context->keyspace) < LEVEL_STREAM_DUMP) {
         dump_write_former_stream(&value, context->reply->out);
+    } else if (context->arguments_count > 2 && module_type_of(value.type) != NULL) {
+        dump_write_plain(&value, context->reply->out);
     } else {
         dump_write(&value, keyspace_epoch(context->keyspace), context->reply->out);
     }
@@ -212,7 +226,7 @@ void handle_restore(struct command_context *context)
         return;
     }
     struct dump_value value;
-    if (dump_read(context->keyspace, context->arguments[3], &value) != RESULT_OK) {
+    if (dump_read_for(context, context->keyspace, context->arguments[3], &value) != RESULT_OK) {
         refuse_payload(context, value.problem);
     } else if (may_store(context, &value)) {
         int64_t due_ms = keyspace_due_ms(context->keyspace);

@@ -161,13 +161,19 @@ static bool apply_words(const struct file *file, const struct config_directive *
     return is_applied;
 }
 
+static bool loads_time_series(const struct config_words *words)
+{
+    return words->count >= 2 && slice_is_word(words->items[0], "loadmodule") &&
+           slice_ends_with(words->items[1], "/redistimeseries.so");
+}
+
 /* Whether a line loads a module of Redis 8 whose commands Quorum has, without options for it. */
 static bool loads_built_in_module(const struct config_words *words)
 {
     return words->count == 2 && slice_is_word(words->items[0], "loadmodule") &&
            (slice_ends_with(words->items[1], "/rejson.so") ||
             slice_ends_with(words->items[1], "/redisearch.so") ||
-            slice_ends_with(words->items[1], "/redisbloom.so"));
+            slice_ends_with(words->items[1], "/redisbloom.so") || loads_time_series(words));
 }
 
 static void apply_line(const struct file *file, struct slice line, const struct config_words *words)
@@ -192,7 +198,12 @@ static void apply_line(const struct file *file, struct slice line, const struct 
     }
     struct buf reason = {0};
     const struct config_directive *directive = config_table_find(name);
-    if (directive == NULL) {
+    if (loads_time_series(words)) {
+        buf_append_format(&reason, "time series are built in, but lack the module's argument '");
+        config_append_shown(&reason, words->items[2]);
+        buf_append_format(&reason, "'; remove the line, and give each series its options with "
+                                   "TS.CREATE and its rules with TS.CREATERULE");
+    } else if (directive == NULL) {
         config_append_unknown(name, &reason);
     } else if (apply_words(file, directive, words, &reason)) {
         config_set_origin(file->config, directive, CONFIG_FROM_FILE, file->line);

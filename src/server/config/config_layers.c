@@ -32,6 +32,14 @@ static const char *advice_about(struct slice name)
         {"rename-command",
          "commands cannot be renamed (restrict them with requirepass or ACL users)"},
         {"loadmodule", "Quorum does not support modules"},
+        {"ts-compaction-policy", "time series have no default rules (use TS.CREATERULE)"},
+        {"ts-duplicate-policy", "each time series has its own (use TS.CREATE DUPLICATE_POLICY)"},
+        {"ts-retention-policy", "each time series has its own (use TS.CREATE RETENTION)"},
+        {"ts-ignore-max-time-diff", "each time series has its own (use TS.CREATE IGNORE)"},
+        {"ts-ignore-max-val-diff", "each time series has its own (use TS.CREATE IGNORE)"},
+        {"ts-chunk-size-bytes", "the chunks of time series grow as needed"},
+        {"ts-encoding", "time series are always compressed"},
+        {"ts-num-threads", "queries of time series need no threads"},
         {"role", "Quorum lacks ACL roles (give each user the role's rules as a selector)"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

@@ -78,6 +78,9 @@ static void check(const struct row *row)
 #define LIST(size) IS("list"), ON(BOTH, "LLEN k", size)
 #define FIVE "[1-0 []] [2-0 []] [3-0 []] [4-0 []] [5-0 []]"
 #define STREAM IS("stream"), ON(BOTH, "XINFO STREAM k", "[last-generated-id 9-0]")
+#define SERIES_INFO(source)                                                                        \
+    "[totalSamples :2 lastTimestamp :2 retentionTime :0 labels [] sourceKey " source "]"
+#define SERIES IS("TSDB-TYPE"), ON(BOTH, "TS.INFO k", SERIES_INFO("nil"))
 
 static const struct row pages[] = {
     {{ON(BOTH, "STRLEN k", ":65536")},
@@ -120,6 +123,8 @@ static const struct row pages[] = {
     {{IS("TDIS-TYPE"), SIDES("TDIGEST.INFO k", "[Compression :9 Observations :2 Capacity :1]",
                              "[Compression :9 Observations :2 Capacity :2]")},
      SAME(HEAD "TDIGEST.INFO k;")},
+    {{SERIES, SIDES("TS.RANGE...", "[[:1 5E-1] [:2 NaN]]", "[[:1 0.5] [:2 nan]]")},
+     SAME(HEAD "TS.INFO k;TS.RANGE k - + COUNT 1000;")},
     {{IS("module")}, SAME("TYPE k;"), .has_lost_keys = true},
 };
 
@@ -162,6 +167,12 @@ static const struct row differences[] = {
     {{IS("CMSk-TYPE"),
       SIDES("CMS.INFO k", "[width :9 depth :2 count :1]", "[width :9 depth :2 count :0]")},
      DIFFERS("its parameters or its count differ in the cluster")},
+    {{ON(SOURCE, "TS.INFO k", SERIES_INFO("raw")), SERIES},
+     DIFFERS("its parameters or its count differ in the cluster")},
+    {{SERIES, SIDES("TS.RANGE...", "[[:1 1]]", "[[:1 2]]")},
+     DIFFERS("its samples differ in the cluster")},
+    {{SERIES, SIDES("TS.RANGE...", "[[:1 1]]", "[[:2 1]]")},
+     DIFFERS("its samples differ in the cluster")},
     {{IS("module")}, DIFFERS("its type is not supported")},
     {{ON(SOURCE, "TYPE k", "+none")}, DIFFERS(EXTRA)},
     {{ON(CLUSTER, "STRLEN k", ":2")}, DIFFERS("its size differs in the cluster")},

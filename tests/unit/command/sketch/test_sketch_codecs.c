@@ -1,4 +1,4 @@
-/* test_sketch_codecs.c -- RDB fields of sketches that are written by hand, and damaged blocks. */
+/* test_sketch_codecs.c -- hand-written RDB fields of sketches and series, and damaged blocks. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -232,4 +232,54 @@ UNIT_TEST(sketch_codecs, a_missing_block_is_noticed)
         }
     }
     command_lab_close();
+}
+
+/* Version 8 up to the labels, and a compressed chunk with one sample whose value is 0. */
+#define SERIES "v8 s i0 i4096 i2 i0 d0 i0 i1 i0 i0 d0 "
+#define LONE_SAMPLE(time) "i8 i1 i0 i0 i" time " i" time " i0 i0 i32 i32 z8 "
+#define SUM_RULE "sd i10 i0 i3 i0 d1 "
+
+static const char *load_series(const char *fields)
+{
+    return load(VALUE_TYPE_SERIES, fields, "TS.RANGE k - +");
+}
+
+UNIT_TEST(sketch_codecs, a_series_has_ordered_samples_that_its_chunks_contain)
+{
+    EXPECT_TEXT(load_series(SERIES "i0 i0 i0"), "*0\r\n");
+    EXPECT_TEXT(load_series(SERIES "i0 i0 i2 " LONE_SAMPLE("5") LONE_SAMPLE("6")),
+                "*2\r\n*2\r\n:5\r\n+0\r\n*2\r\n:6\r\n+0\r\n");
+    /* The byte 5 is the bits 1, 0 and 1: an interval that grows by 1. */
+    EXPECT_TEXT(load_series(SERIES "i0 i0 i1 i8 i3 i10 i0 i5 i7 i1 i0 i32 i32 s\5."),
+                "*3...:7\r\n+0\r\n");
+    static const char *const damaged[] = {
+        SERIES "i0 i0 i2 " LONE_SAMPLE("5") LONE_SAMPLE("5"),
+        SERIES "i0 i0 i1 " LONE_SAMPLE("9223372036854775808"),
+        SERIES "i0 i0 i1 i8 i3 i10 i0 i5 i8 i1 i0 i32 i32 s\5.",
+        SERIES "i0 i0 i1 i8 i3 i17 i0 i5 i7 i1 i0 i32 i32 s\5.",
+        SERIES "i0 i0 i1 i8 i99999999999 i16 i0 i5 i7 i1 i0 i32 i32 s\5.",
+        SERIES "i0 i0 i1 i8 i2 i2 i0 i5 i5 i0 i0 i32 i32 z8",
+        "v8 s i0 i4096 i1 i0 d0 i0 i1 i0 i0 d0 i0 i0 i1 i0 i2 i32 z31",
+        "v8 s i0 i4096 i1 i0 d0 i0 i1 i0 i0 d0 i0 i0 i1 i0 i2 i32 z32",
+    };
+    EACH_ROW(fields, damaged)
+    {
+        EXPECT_TEXT(load_series(*fields), "a chunk is damaged...");
+    }
+    EXPECT_TEXT(load_series(SERIES "i0 i0 i99999999999"), "a field is...");
+}
+
+UNIT_TEST(sketch_codecs, a_series_has_a_valid_head)
+{
+    EXPECT_TEXT(load_series("v1 s"), "Quorum reads only versions 2 to 9...");
+    EXPECT_TEXT(load_series("v8 s i0 i4096 i2 i0 d0 i0 i7 i0 i0 d0 i0 i0 i0"), "an option...");
+    EXPECT_TEXT(load_series("v8 s i0 i4096 i2 i0 d0 i0 i1 i0 i0 d-1 i0 i0 i0"), "an option...");
+    EXPECT_TEXT(load_series(SERIES "i1 sa z28000 i0 i0"), "*0\r\n");
+    EXPECT_TEXT(load_series(SERIES "i1 z700 z28000 i0 i0"), "its labels and rules exceed...");
+    EXPECT_TEXT(load_series(SERIES "i99999999999"), "a field is...");
+    EXPECT_TEXT(load_series(SERIES "i0 i1 " SUM_RULE "i0"), "*0\r\n");
+    EXPECT_TEXT(load_series(SERIES "i0 i2 " SUM_RULE SUM_RULE "i0"), "a compaction rule is...");
+    EXPECT_TEXT(load_series(SERIES "i0 i1 sd i0 i0 i3 i0 d1 i0"), "a compaction rule is...");
+    EXPECT_TEXT(load_series(SERIES "i0 i1 sd i10 i0 i5 i0 dnan i0"), "a compaction rule is...");
+    EXPECT_TEXT(load_series(SERIES "i0 i1 sd i10 i0 i16 i0 d1 i0"), "...does not know");
 }

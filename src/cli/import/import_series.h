@@ -1,0 +1,36 @@
+/* import_series.h -- what an import has to know about time series, beyond their values.
+ *
+ * A compaction rule makes a write reach a key that it does not name. The import gives each shard
+ * its own batches, so it can follow changes only if the two series of each rule share a shard.
+ */
+#ifndef QUORUM_CLI_IMPORT_IMPORT_SERIES_H
+#define QUORUM_CLI_IMPORT_IMPORT_SERIES_H
+
+#include "cli/import/import_control.h"
+#include "cli/import/import_rdb.h"
+#include "cli/import/import_target.h"
+#include "wire/resp_parser.h"
+
+/* Why changes cannot follow, once report->has_distant_rule is set. */
+extern const char import_distant_rule[];
+
+/* Each records in the report what it learns from any key of a file, or from any command. */
+void import_series_note_key(struct import_target *target, const struct import_rdb_item *item);
+void import_series_note_command(struct import_report *report, const struct resp_command *command);
+
+/* Asks a running source once, after a series was seen, and names the defaults that Quorum lacks.
+ * False: the connection has failed, and that was printed. */
+bool import_series_check_options(struct import_control *control);
+
+/* Whether a command writes samples, and may therefore reach the destination of a rule. */
+bool import_series_follows_rules(struct slice verb);
+
+enum { IMPORT_SERIES_RENAME_WORDS = 7 };
+
+/* The cluster refuses to rename or move a linked series. If a command may do that, this returns
+ * a script in its place, with words that are borrowed from it. Otherwise it returns the command. */
+struct resp_command import_series_rename(const struct import_report *report,
+                                         const struct resp_command *command,
+                                         struct slice words[IMPORT_SERIES_RENAME_WORDS]);
+
+#endif
