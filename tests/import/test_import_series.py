@@ -149,7 +149,7 @@ def test_dump_and_restore_pay_for_each_sample(rig):
 
 
 def test_a_large_series_arrives_with_its_rule_and_long_labels_are_named(rig):
-    rig("CONFIG", "SET", "command-max-growth", "1mb")
+    rig("CONFIG", "SET", "command-max-steps", 3_200_000)
     samples = [(time, 1.0) for time in range(100_000)]
     rules = [[b"{k}sum", 10**6, 0, 3, 0, 100_000.0]]
     rig.load(rdb(b"\xfc" + struct.pack("<Q", YEAR_2100_MS),
@@ -158,6 +158,7 @@ def test_a_large_series_arrives_with_its_rule_and_long_labels_are_named(rig):
                  key(7, b"wordy", series([OPEN], labels=[b"a", b"b" * 29000]))),
              1, '"wordy" of database 0: TSDB-TYPE version 8: its labels and rules exceed 28 KB')
     assert rig.keys() == "{k} {k}sum" and abs(rig("PEXPIRETIME", "{k}") - YEAR_2100_MS) < 1000
+    assert any("cmdstat_append" in node.info("commandstats") for node in rig.cluster.nodes), "it came in parts"
     rig("TS.ADD", "{k}", 10**6, 0)
     assert info(rig, "{k}")["totalSamples"] == 100_001 and samples_of(rig, "{k}sum") == [(0, 100_000)]
 
