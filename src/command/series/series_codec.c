@@ -129,8 +129,8 @@ static bool next_chunk(const struct series *series, uint64_t *time, struct chunk
     }
     const struct chunk_entry entry = series_find_chunk(series, (int64_t)*time).entry;
     *time = (uint64_t)entry.last_time + 1;
+    pause_after((uint64_t)entry.count * PAUSE_NUMBER_BYTES + PAUSE_ELEMENT_BYTES);
     *out = series_read_chunk(series, &entry);
-    pause_after(out->count * PAUSE_NUMBER_BYTES + PAUSE_ELEMENT_BYTES);
     return true;
 }
 
@@ -456,7 +456,7 @@ static bool get_head(struct module_reader *reader, struct container *container)
 /* ---- Reading the chunks ---- */
 
 /* Samples are encoded again, because a foreign chunk may have any size and any bits for NaN. */
-struct loader {
+struct sample_loader {
     struct module_reader *reader;
     struct container *container;
     int64_t last_time; /* -1: there is no sample yet */
@@ -464,7 +464,7 @@ struct loader {
     struct sample samples[BATCH_SAMPLES];
 };
 
-static bool store_samples(struct loader *loader)
+static bool store_samples(struct sample_loader *loader)
 {
     const uint32_t count = loader->count;
     loader->count = 0;
@@ -476,7 +476,7 @@ static bool store_samples(struct loader *loader)
 }
 
 /* Accepts the samples that were placed after the earlier ones. */
-static bool accept_samples(struct loader *loader, uint32_t count)
+static bool accept_samples(struct sample_loader *loader, uint32_t count)
 {
     const struct sample *added = loader->samples + loader->count;
     if (!module_require(loader->reader, count > 0 && added->time > loader->last_time, bad_chunk)) {
@@ -487,7 +487,7 @@ static bool accept_samples(struct loader *loader, uint32_t count)
     return loader->count < BATCH_SAMPLES || store_samples(loader);
 }
 
-static void get_uncompressed_chunk(struct loader *loader)
+static void get_uncompressed_chunk(struct sample_loader *loader)
 {
     struct module_reader *reader = loader->reader;
     skip_integers(reader, 1); /* the first time */
@@ -503,7 +503,7 @@ static void get_uncompressed_chunk(struct loader *loader)
     }
 }
 
-static void get_compressed_chunk(struct loader *loader)
+static void get_compressed_chunk(struct sample_loader *loader)
 {
     struct module_reader *reader = loader->reader;
     struct chunk chunk = {0};
@@ -533,7 +533,7 @@ static void read_series(struct module_reader *reader, struct container *containe
         return;
     }
     const bool is_uncompressed = get_head(reader, container);
-    struct loader loader = {.reader = reader, .container = container, .last_time = -1};
+    struct sample_loader loader = {.reader = reader, .container = container, .last_time = -1};
     for (uint64_t left = module_get_integer(reader); left > 0 && reader->problem == NULL; left--) {
         (is_uncompressed ? get_uncompressed_chunk : get_compressed_chunk)(&loader);
         pause_after(PAUSE_ELEMENT_BYTES);
