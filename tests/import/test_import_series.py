@@ -166,12 +166,14 @@ def test_a_large_series_arrives_with_its_rule_and_long_labels_are_named(rig):
 def test_an_export_and_migrate_keep_rules_and_open_buckets(rig, new_cluster):
     names = link(rig, "{a}", AGGREGATORS) + link(rig, "{b}", ["twa", "min"]) + link(rig, "{c}", ["twa"])
     rig("TS.MADD", *(word for time in range(0, 4500, 3) for word in ("{a}", time, time / 7)))
-    rig("TS.MADD", "{a}", 4600, "nan", "{b}", 5, 1, "{b}", 4600, "nan")
+    rig("TS.ADD", "{a}", 4600, "nan")
+    rig("TS.MADD", "{b}", 5, 1, "{b}", 4600, "nan")
     rig("TS.ALTER", "{a}", "RETENTION", 4000, "IGNORE", 1, 0.5, "DUPLICATE_POLICY", "MAX", "LABELS", "a", "b")
 
     def go_on(ask):
         before = describe(ask, names)
-        ask("TS.MADD", *(word for name in ("{a}", "{b}", "{c}") for time in (4700, 6000) for word in (name, time, -2)))
+        for name in ("{a}", "{b}", "{c}"):
+            assert ask("TS.MADD", name, 4700, -2, name, 6000, 3) == [4700, 6000]
         return before, describe(ask, names)
 
     assert rig.cluster.control("export", rig.directory / "dump.rdb").returncode == 0
