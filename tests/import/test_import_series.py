@@ -163,7 +163,7 @@ def test_a_large_series_arrives_with_its_rule_and_long_labels_are_named(rig):
     assert info(rig, "{k}")["totalSamples"] == 100_001 and samples_of(rig, "{k}sum") == [(0, 100_000)]
 
 
-def test_an_export_and_migrate_keep_rules_and_open_buckets(rig, new_cluster):
+def test_an_export_keeps_rules_and_open_buckets(rig):
     names = link(rig, "{a}", AGGREGATORS) + link(rig, "{b}", ["twa", "min"]) + link(rig, "{c}", ["twa"])
     rig("TS.MADD", *(word for time in range(0, 4500, 3) for word in ("{a}", time, time / 7)))
     rig("TS.ADD", "{a}", 4600, "nan")
@@ -178,14 +178,17 @@ def test_an_export_and_migrate_keep_rules_and_open_buckets(rig, new_cluster):
 
     assert rig.cluster.control("export", rig.directory / "dump.rdb").returncode == 0
     assert (rig.directory / "dump.rdb").read_bytes().count(b"\5\3{c}") == 2, "its own name, and as a source"
-    other = new_cluster().running()
-    for name in names:
-        rig("MIGRATE", "127.0.0.1", other.port, name, 0, 60000, "COPY")
     wanted = go_on(rig)
-    assert go_on(other.client().ask) == wanted
     rig.empty()
     rig.run("import dump.rdb")
     assert go_on(rig) == wanted
+
+
+def test_migrate_omits_links_as_redis_does(rig, new_cluster):
+    names, other = link(rig, "{k}", ["sum"]), new_cluster().running()
+    rig("TS.MADD", "{k}", 10, 1, "{k}", 2000, 2)
+    rig("MIGRATE", "127.0.0.1", other.port, "", 0, 60000, "KEYS", *names)
+    assert samples_of(other.ask, "{k}sum") == [(10, 1)] and info(other.ask, "{k}")["rules"] == []
 
 
 def test_commands_are_replayed_and_linked_series_are_renamed(rig):

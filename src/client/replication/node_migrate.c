@@ -93,11 +93,11 @@ static void begin_restore(struct slice key, int64_t ttl_ms, bool replaces, struc
 static void put_restore(struct session *session, const struct item *item, struct slice key,
                         bool replaces, struct reply *out)
 {
-    const struct slice dump[] = {SLICE_LITERAL("dump"), key, SLICE_LITERAL("links")};
+    const struct slice dump[] = {SLICE_LITERAL("dump"), key};
     struct command_context context = {.command = command_by_id(COMMAND_DUMP),
                                       .database = session->database,
                                       .arguments = dump,
-                                      .arguments_count = 3,
+                                      .arguments_count = 2,
                                       .reply = out};
     replica_prepare_read(session->executor->replica, &context);
     int64_t expiry_ms = keyspace_item_expiry(item);

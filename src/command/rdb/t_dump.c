@@ -36,7 +36,6 @@ static bool may_write(const struct command_context *context, const struct value 
            (price.steps == 0 || command_spend(context, price.steps));
 }
 
-/* Only MIGRATE can add an argument. It keeps the links, so a rule survives if both keys move. */
 void handle_dump(struct command_context *context)
 {
     const struct item *item = command_find(context, 1);
@@ -52,8 +51,6 @@ void handle_dump(struct command_context *context)
     size_t begin = reply_bulk_begin(context->reply);
     if (value.type == VALUE_TYPE_STREAM && keyspace_level(context->keyspace) < LEVEL_STREAM_DUMP) {
         dump_write_former_stream(&value, context->reply->out);
-    } else if (context->arguments_count > 2 && module_type_of(value.type) != NULL) {
-        dump_write_plain(&value, context->reply->out);
     } else {
         dump_write(&value, keyspace_epoch(context->keyspace), context->reply->out);
     }
