@@ -148,8 +148,7 @@ static void check_round_trip(struct keyspace *keyspace, const struct form *form,
         const uint32_t version = (uint32_t)(rdb_get_length(&fields) % RDB_MODULE_VERSIONS);
         FUZZ_CHECK(load(keyspace, form, slice_of(fields.at, bytes_left(&fields)), false, version));
         module_write(&twice, find(keyspace), (struct module_key){0});
-        /* Loading joins the chunks that edits have split. fuzz_dump.c compares series. */
-        FUZZ_CHECK(form == &series || slice_equals(buf_slice(&once), buf_slice(&twice)));
+        FUZZ_CHECK(slice_equals(buf_slice(&once), buf_slice(&twice)));
     }
     buf_deinit(&once);
     buf_deinit(&twice);

@@ -150,7 +150,7 @@ def test_what_the_cluster_would_refuse_removes_nothing(rig):
         (rdb(string(b"a"), library("broken", "this is not Lua")), "name=broken"),
         (rdb(string(b"a"), key(20, b"set", text(b"no listpack"))), "its value is damaged"),
         (rdb(string(b"a", bytes(1048577))), "proto-max-bulk-len"),
-        (aof("SET a 1", "TS.ADD series 1 1"), "unknown command 'TS.ADD'"),
+        (aof("SET a 1", "GRAPH.QUERY graph CREATE"), "unknown command 'GRAPH.QUERY'"),
         (aof("XGROUP CREATE s g 0 MKSTREAM", "XGROUP NEWER s g"), "unknown subcommand"),
         (aof("SELECT 16", "SET a 1"), "databases 0 to 15"),
         (aof("SET a 1", "MOVE a 16"), "databases 0 to 15"),

@@ -319,6 +319,19 @@ def test_search_indexes_follow_the_source(cluster, source, build):
         assert run.process.wait(PATIENCE_SECONDS) == 0 and "not taken: 0" in run.output()
 
 
+def test_all_samples_of_a_series_are_compared(cluster, source, build):
+    """The source is another Quorum, which sends what a Redis replica with RedisTimeSeries gets."""
+    samples = [str(word) for time in range(2500) for word in ("{k}raw", time, time / 7)]
+    with Cluster(build) as origin, Import(cluster, origin.nodes[0].port) as run:
+        ask(run.source, "TS.CREATE {k}raw", "TS.CREATE {k}twa",
+            "TS.CREATERULE {k}raw {k}twa AGGREGATION twa 900", ["TS.MADD", *samples])
+        run.start("--verify", "all").await_load()
+        ask(run.source, "TS.ADD {k}raw 3000 1", "TS.DEL {k}raw 5 7")
+        ask(run.node, "TS.ADD {k}raw 2400 0 ON_DUPLICATE LAST")
+        run.press_enter()
+        run.expect(1, '"{k}raw" of database 0: its samples differ')
+
+
 def test_a_missing_search_index_fails_the_cut_over(cluster, source):
     """The two numbers of TIME stand for the names of indexes."""
     with source_server("--rename-command", "TIME", "FT._LIST") as port, Import(cluster, port) as run:

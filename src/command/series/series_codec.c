@@ -25,8 +25,7 @@ enum {
     PAIR_BYTES = 16, /* a sample of an uncompressed chunk */
     BATCH_SAMPLES = 256,
     /* A sample may take only two bits, so the price of the bytes does not cover it. */
-    READ_SAMPLE_STEPS = 6,
-    WRITE_SAMPLE_STEPS = 3,
+    SAMPLE_STEPS = 6,
 };
 
 /* The aggregators of one kind have the same fields. */
@@ -112,54 +111,6 @@ static void put_state(struct buf *out, const struct rule *rule)
     }
 }
 
-/* The numbers that precede the lists, and what decides the version. */
-struct survey {
-    uint64_t labels;
-    uint64_t rules;
-    uint64_t chunks;
-    uint64_t samples;
-    bool has_nan;
-};
-
-/* Returns the chunks in order of time. The time is 0 at first. */
-static bool next_chunk(const struct series *series, uint64_t *time, struct chunk *out)
-{
-    if (*time > INT64_MAX) {
-        return false;
-    }
-    const struct chunk_entry entry = series_find_chunk(series, (int64_t)*time).entry;
-    *time = (uint64_t)entry.last_time + 1;
-    pause_after((uint64_t)entry.count * PAUSE_NUMBER_BYTES + PAUSE_ELEMENT_BYTES);
-    *out = series_read_chunk(series, &entry);
-    return true;
-}
-
-static struct survey survey_series(const struct series *series)
-{
-    struct survey survey = {0};
-    struct bytes_reader list = bytes_reader_of(series->labels);
-    for (struct label label; series_next_label(&list, &label);) {
-        survey.labels++;
-    }
-    list = bytes_reader_of(series->rules);
-    for (struct rule rule; rule_next(&list, &rule); survey.rules++) {
-        survey.has_nan |= rule.bucket.aggregator >= AGGREGATOR_COUNT_NAN ||
-                          (rule.open_time >= 0 && rule.bucket.count == 0);
-    }
-    struct chunk chunk;
-    struct sample samples[BATCH_SAMPLES];
-    for (uint64_t time = 0; next_chunk(series, &time, &chunk); survey.chunks++) {
-        struct chunk_reader reader = chunk_reader_of(&chunk);
-        survey.samples += chunk.count;
-        for (uint32_t count; (count = chunk_read(&reader, samples, BATCH_SAMPLES)) > 0;) {
-            for (uint32_t i = 0; i < count; i++) {
-                survey.has_nan |= isnan(samples[i].value) != 0;
-            }
-        }
-    }
-    return survey;
-}
-
 static void put_zeros(struct buf *out, uint64_t count)
 {
     for (; count > 0; count--) {
@@ -197,6 +148,52 @@ static void put_uncompressed_chunk(struct buf *out, const struct chunk *chunk)
     put_zeros(out, end - buf_size(out));
 }
 
+/* What the fields before the chunks depend on. */
+struct survey {
+    uint64_t chunks;
+    uint64_t samples;
+    bool has_nan;
+};
+
+/* Appends the chunk of a writer, and begins the next one. */
+static void put_chunk(struct buf *out, const struct series *series, struct chunk_writer *writer,
+                      struct survey *survey)
+{
+    struct chunk chunk = writer->chunk;
+    chunk.bytes = writer->bytes;
+    (series->is_uncompressed ? put_uncompressed_chunk : put_compressed_chunk)(out, &chunk);
+    survey->chunks++;
+    survey->samples += chunk.count;
+    chunk_writer_begin(writer, &(struct chunk){0});
+}
+
+/* The samples are encoded again, so equal series give equal bytes although late samples have split
+ * their chunks. Redis needs one chunk even if there is no sample. */
+static struct survey put_chunks(struct buf *out, const struct series *series)
+{
+    struct survey survey = {0};
+    struct chunk_writer writer;
+    struct sample samples[BATCH_SAMPLES];
+    chunk_writer_begin(&writer, &(struct chunk){0});
+    for (uint64_t time = 0; time <= INT64_MAX;) {
+        const struct chunk_entry entry = series_find_chunk(series, (int64_t)time).entry;
+        pause_after(((uint64_t)entry.count + 1) * PAUSE_ELEMENT_BYTES);
+        const struct chunk chunk = series_read_chunk(series, &entry);
+        struct chunk_reader reader = chunk_reader_of(&chunk);
+        for (uint32_t count; (count = chunk_read(&reader, samples, BATCH_SAMPLES)) > 0;) {
+            for (uint32_t i = 0; i < count; i++) {
+                survey.has_nan |= isnan(samples[i].value) != 0;
+                while (!chunk_write(&writer, samples[i])) {
+                    put_chunk(out, series, &writer, &survey);
+                }
+            }
+        }
+        time = (uint64_t)entry.last_time + 1;
+    }
+    put_chunk(out, series, &writer, &survey);
+    return survey;
+}
+
 static void put_options(struct buf *out, const struct series *series, uint64_t samples)
 {
     PUT_INTEGERS(out, (uint64_t)series->retention_ms, series->chunk_size,
@@ -211,6 +208,43 @@ static void put_options(struct buf *out, const struct series *series, uint64_t s
     module_put_double(out, series->ignore_value);
 }
 
+static void put_head(struct buf *out, const struct series *series, struct slice key,
+                     struct survey survey)
+{
+    uint64_t labels = 0;
+    uint64_t rules = 0;
+    struct label label;
+    struct rule rule;
+    struct bytes_reader list;
+    for (list = bytes_reader_of(series->labels); series_next_label(&list, &label);) {
+        labels++;
+    }
+    for (list = bytes_reader_of(series->rules); rule_next(&list, &rule); rules++) {
+        survey.has_nan |= rule.bucket.aggregator >= AGGREGATOR_COUNT_NAN ||
+                          (rule.open_time >= 0 && rule.bucket.count == 0);
+    }
+    module_put_id(out, series->container->type, survey.has_nan ? VERSION_NAN : VERSION_IGNORE);
+    module_put_string(out, key);
+    put_options(out, series, survey.samples);
+    module_put_integer(out, labels);
+    for (list = bytes_reader_of(series->labels); series_next_label(&list, &label);) {
+        module_put_string(out, label.name);
+        module_put_string(out, label.value);
+    }
+    module_put_integer(out, rules);
+    for (list = bytes_reader_of(series->rules); rule_next(&list, &rule);) {
+        module_put_string(out, rule.destination);
+        PUT_INTEGERS(out, (uint64_t)rule.grid.duration_ms, (uint64_t)rule.grid.alignment,
+                     rule.bucket.aggregator, (uint64_t)rule.open_time);
+        if (survey.has_nan) {
+            module_put_integer(out, rule.bucket.count > 0);
+        }
+        put_state(out, &rule);
+    }
+    module_put_integer(out, survey.chunks);
+}
+
+/* The head is inserted last, so that each chunk is read only once. */
 static void write_series(const struct container *container, struct module_key key, struct buf *out)
 {
     struct series series;
@@ -222,32 +256,11 @@ static void write_series(const struct container *container, struct module_key ke
         series.has_source = false;
         series.rules = slice_of(NULL, 0);
     }
-    const struct survey survey = survey_series(&series);
-    module_put_id(out, container->type, survey.has_nan ? VERSION_NAN : VERSION_IGNORE);
-    module_put_string(out, key.name);
-    put_options(out, &series, survey.samples);
-    module_put_integer(out, survey.labels);
-    struct bytes_reader list = bytes_reader_of(series.labels);
-    for (struct label label; series_next_label(&list, &label);) {
-        module_put_string(out, label.name);
-        module_put_string(out, label.value);
-    }
-    module_put_integer(out, survey.rules);
-    list = bytes_reader_of(series.rules);
-    for (struct rule rule; rule_next(&list, &rule);) {
-        module_put_string(out, rule.destination);
-        PUT_INTEGERS(out, (uint64_t)rule.grid.duration_ms, (uint64_t)rule.grid.alignment,
-                     rule.bucket.aggregator, (uint64_t)rule.open_time);
-        if (survey.has_nan) {
-            module_put_integer(out, rule.bucket.count > 0);
-        }
-        put_state(out, &rule);
-    }
-    module_put_integer(out, survey.chunks);
-    struct chunk chunk;
-    for (uint64_t time = 0; next_chunk(&series, &time, &chunk);) {
-        (series.is_uncompressed ? put_uncompressed_chunk : put_compressed_chunk)(out, &chunk);
-    }
+    const size_t begin = buf_size(out);
+    struct buf head = {0};
+    put_head(&head, &series, key.name, put_chunks(out, &series));
+    pause_insert(out, begin, buf_slice(&head));
+    buf_deinit(&head);
 }
 
 static struct module_price price_writing(const struct container *container)
@@ -257,7 +270,7 @@ static struct module_price price_writing(const struct container *container)
         return (struct module_price){0};
     }
     const uint64_t samples = chunk_index_totals(container).samples + series.newest.count;
-    return (struct module_price){samples * WRITE_SAMPLE_STEPS,
+    return (struct module_price){samples * SAMPLE_STEPS,
                                  series.is_uncompressed ? samples * PAIR_BYTES : 0};
 }
 
@@ -469,7 +482,7 @@ static bool store_samples(struct sample_loader *loader)
     const uint32_t count = loader->count;
     loader->count = 0;
     pause_after((uint64_t)count * PAUSE_ELEMENT_BYTES);
-    return module_spend(loader->reader, (uint64_t)count * READ_SAMPLE_STEPS) &&
+    return module_spend(loader->reader, (uint64_t)count * SAMPLE_STEPS) &&
            module_require(loader->reader,
                           count == 0 || series_append(loader->container, loader->samples, count),
                           "the time series has more chunks than Quorum can store");
