@@ -319,6 +319,7 @@ def test_search_indexes_follow_the_source(cluster, source, build):
         assert run.process.wait(PATIENCE_SECONDS) == 0 and "not taken: 0" in run.output()
 
 
+@pytest.mark.one_topology(3, "the cut-over waits ten seconds for a source that cannot be paused")
 def test_all_samples_of_a_series_are_compared(cluster, source, build):
     """The source is another Quorum, which sends what a Redis replica with RedisTimeSeries gets."""
     samples = [str(word) for time in range(2500) for word in ("{k}raw", time, time / 7)]
