@@ -6,10 +6,13 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
+#include "command/command_blocks.h"
 #include "command/command_keys.h"
 #include "command/command_modules.h"
 #include "command/meter.h"
 #include "command/stream/stream_reach.h"
+#include "kv/block/blocks.h"
+#include "kv/cold_parts.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
@@ -124,6 +127,30 @@ static const struct stream *find_stream(const struct command_context *context,
                : NULL;
 }
 
+/* NULL: the item has no blocks that leave memory singly. */
+static const struct container *find_blocks(const struct command_context *context,
+                                           const struct item *item)
+{
+    const struct module_type *type = module_type_of(keyspace_item_type(item));
+    const struct container *container = type != NULL && type->visit_blocks != NULL
+                                            ? keyspace_item_container(context->keyspace, item)
+                                            : NULL;
+    return container != NULL && blocks_end(container) > BLOCK_FIRST_COLD ? container : NULL;
+}
+
+static void want_blocks(const struct command_context *context, uint32_t key,
+                        const struct container *container, struct value_request *request)
+{
+    struct block_order order = {.request = request};
+    if (cold_parts_exist(container_parts_of(container)) ||
+        context->command->class == COMMAND_CLASS_WRITE) { /* A write may reach other keys. */
+        module_type_of(container->type)
+            ->visit_blocks(context, key, container,
+                           &(struct block_visitor){block_order_add, &order});
+        block_order_flush(&order);
+    }
+}
+
 static bool is_sort(const struct command *command)
 {
     return command->id == COMMAND_SORT || command->id == COMMAND_SORT_RO;
@@ -141,6 +168,8 @@ void command_want_values(const struct command_context *context, struct value_req
             value_request_note(request, wanted, keyspace_item_loadable_bytes(item));
         } else if (find_stream(context, item) != NULL) {
             command_want_stream(context, walk.argument, find_stream(context, item), request);
+        } else if (find_blocks(context, item) != NULL) {
+            want_blocks(context, walk.argument, find_blocks(context, item), request);
         }
     }
     if (is_sort(context->command) && request->worst != WANTED_LATER) {
@@ -182,15 +211,15 @@ uint64_t command_weigh_values(const struct command_context *context, struct buf 
     return bytes;
 }
 
-/* What a command needs of its streams. */
-struct stream_use {
+/* What a command needs of its streams or time series. */
+struct part_use {
     const struct command_context *context;
-    const struct item *item; /* of the stream that was visited last */
-    bool alters;             /* its nodes count as changed by the entry */
+    const struct item *item; /* of the value that was visited last */
+    bool alters;             /* its parts count as changed by the entry */
     uint64_t bytes_max;      /* for count_range */
     uint64_t bytes;
-    uint64_t last_node; /* a hash */
-    bool pays;          /* for each node, by the rule of time */
+    uint64_t last_part; /* a hash */
+    bool pays;          /* for each part, by the rule of time */
 };
 
 static bool pay_for_key(const struct command_context *context, const struct item *item,
@@ -198,17 +227,17 @@ static bool pay_for_key(const struct command_context *context, const struct item
 
 static bool count_node(void *context, const struct stream *stream, const struct stream_range *range)
 {
-    struct stream_use *use = context;
+    struct part_use *use = context;
     struct stream_id base;
     const uint64_t bytes =
         stream_node_bytes_at(stream, range->is_backward ? range->last : range->first, &base);
     const uint64_t node = hash_bytes(hash_mix(base.ms, base.seq) + use->context->database,
                                      keyspace_item_key(use->item));
-    if (node == use->last_node) {
+    if (node == use->last_part) {
         return true;
     }
     use->bytes += bytes;
-    use->last_node = node;
+    use->last_part = node;
     if (use->alters) {
         keyspace_alter_part(use->context->keyspace, node, bytes);
     }
@@ -218,13 +247,13 @@ static bool count_node(void *context, const struct stream *stream, const struct 
 static bool count_range(void *context, const struct stream *stream,
                         const struct stream_range *range)
 {
-    struct stream_use *use = context;
+    struct part_use *use = context;
     use->bytes += stream_range_bytes(stream, range, minus_u64(use->bytes_max, use->bytes));
     return use->bytes <= use->bytes_max;
 }
 
 /* A stream with one node is always in memory. */
-static void visit_streams(struct stream_use *use, stream_range_visitor *visit)
+static void visit_streams(struct part_use *use, stream_range_visitor *visit)
 {
     const struct command_context *context = use->context;
     struct value_walk walk;
@@ -239,12 +268,50 @@ static void visit_streams(struct stream_use *use, stream_range_visitor *visit)
     }
 }
 
+/* A write counts with the blocks that it changes, and a read with its first one. */
+static bool count_block(void *context, const struct block_use *block)
+{
+    struct part_use *use = context;
+    const bool is_write = command_may_change_values(use->context);
+    const uint64_t bytes = block->is_changed ? blocks_get(block->container, block->number).size : 0;
+    const uint64_t hash = hash_bytes(hash_mix(block->number, use->context->database), block->key);
+    if (hash == use->last_part || (is_write && !block->is_changed)) {
+        return is_write;
+    }
+    use->bytes += bytes;
+    use->last_part = hash;
+    if (use->alters) {
+        keyspace_alter_part(use->context->keyspace, hash, bytes);
+    }
+    return (!use->pays || pay_for_key(use->context, use->item, hash)) && is_write;
+}
+
+static void count_blocks(struct part_use *use)
+{
+    const struct command_context *context = use->context;
+    struct value_walk walk;
+    if (command_module(context->command) == NULL) {
+        return;
+    }
+    walk_begin(&walk, context);
+    while ((use->item = walk_next(&walk)) != NULL) {
+        const struct container *container = find_blocks(context, use->item);
+        if (container != NULL && !keyspace_is_due(context->keyspace, use->item)) {
+            module_type_of(container->type)
+                ->visit_blocks(context, walk.argument, container,
+                               &(struct block_visitor){count_block, use});
+        }
+    }
+}
+
 uint64_t command_weigh_deletions(const struct command_context *context)
 {
-    struct stream_use use = {.context = context};
+    struct part_use use = {.context = context};
     if (keyspace_weighs_parts(context->keyspace) &&
         command_stream_reach(context->command) == STREAM_REACH_DELETES) {
         visit_streams(&use, count_node);
+    } else if (keyspace_weighs_parts(context->keyspace) && command_may_change_values(context)) {
+        count_blocks(&use);
     }
     return use.bytes;
 }
@@ -411,22 +478,26 @@ bool command_take_value(const struct command_context *context, const struct item
            (fits(context, context->meter->held_bytes += size) && pay_for_key(context, item, 0));
 }
 
-/* Applies the rule of time, and counts the nodes that a command changes for the rule of memory. */
-static bool follows_stream_rules(const struct command_context *context)
+/* Applies the rule of time, and counts the parts that a command changes for the rule of memory. */
+static bool follows_part_rules(const struct command_context *context)
 {
     const enum stream_reach reach = command_stream_reach(context->command);
-    struct stream_use use = {.context = context,
-                             .alters = reach == STREAM_REACH_DELETES || reach == STREAM_REACH_TRIMS,
-                             .pays = context->is_in_script};
+    struct part_use use = {.context = context,
+                           .alters = reach == STREAM_REACH_DELETES || reach == STREAM_REACH_TRIMS,
+                           .pays = context->is_in_script};
     if (use.alters || (use.pays && reach == STREAM_REACH_READS)) {
         visit_streams(&use, count_node);
+    } else if (use.pays || command_may_change_values(context)) {
+        use.alters = true;
+        count_blocks(&use);
+        return !command_is_stopped(context) && (use.bytes == 0 || fits(context, 0));
     }
     return !command_is_stopped(context);
 }
 
 static bool exceeds(const struct command_context *context, uint64_t bytes_max)
 {
-    struct stream_use use = {.context = context, .bytes_max = bytes_max};
+    struct part_use use = {.context = context, .bytes_max = bytes_max};
     visit_streams(&use, count_range);
     return use.bytes > bytes_max;
 }
@@ -447,7 +518,7 @@ static bool follows_rules(const struct command_context *context)
     if (context->meter->keeps_values && command_changes_droppable(context)) {
         return refuse(context, METER_NO_DISK);
     }
-    if (keyspace_weighs_parts(context->keyspace) && !follows_stream_rules(context)) {
+    if (keyspace_weighs_parts(context->keyspace) && !follows_part_rules(context)) {
         return false;
     }
     const bool is_lone = has_one_key(context->command);
@@ -483,8 +554,9 @@ bool command_take_values(const struct command_context *context)
         return true;
     }
     /* Any other command has had its turn to order these. */
-    if (context->is_in_script && (is_sort(context->command) ||
-                                  command_stream_reach(context->command) != STREAM_REACH_NONE)) {
+    if (context->is_in_script &&
+        (is_sort(context->command) || command_module(context->command) != NULL ||
+         command_stream_reach(context->command) != STREAM_REACH_NONE)) {
         command_want_values(context, &(struct value_request){.rank = LOAD_FOR_LOG});
     }
     if (has_one_key(context->command)) {

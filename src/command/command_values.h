@@ -17,6 +17,8 @@
  *
  * A stream counts with the nodes that a command cuts or deletes entries from, and a script pays for
  * each range or ID as for a key. The entries that a command reads have to fit into the free memory.
+ * Likewise, a time series counts with the old chunks that a command changes, and a script pays for
+ * those and for the first one that a command reads.
  */
 #ifndef QUORUM_COMMAND_COMMAND_VALUES_H
 #define QUORUM_COMMAND_COMMAND_VALUES_H
@@ -48,7 +50,8 @@ bool command_changes_droppable(const struct command_context *context);
  * command_want_values does. */
 uint64_t command_weigh_values(const struct command_context *context, struct buf *changed);
 
-/* The weight of the stream nodes from which a command deletes entries, if the rules count those. */
+/* The weight of the stream nodes from which a command deletes entries, and of the old chunks that
+ * it changes, if the rules count those. */
 uint64_t command_weigh_deletions(const struct command_context *context);
 
 /* Estimates the unsaved values that a write adds on this node, beyond the size of its arguments.

@@ -18,11 +18,30 @@ struct module {
         needs_redis_compat_8; /* to be listed, because programs choose their storage by that list */
 };
 
+/* A block that may be cold (kv/block/blocks.h), and that a command will read. */
+struct block_use {
+    struct slice key;
+    const struct container *container;
+    uint32_t number;
+    bool is_changed;
+};
+
+struct block_visitor {
+    bool (*visit)(void *context, const struct block_use *use); /* False ends the visit. */
+    void *context;
+};
+
+struct command_context;
+
 enum { MODULE_TYPE_FIELDS_MAX = 5 };
 
 struct module_type {
     const struct module *module;
     struct module_codec codec;
+    /* Only for a type whose blocks leave memory singly. It visits those that a command needs
+     * because of the key at an argument, and uses the context as command_want_values does. */
+    void (*visit_blocks)(const struct command_context *context, uint32_t key,
+                         const struct container *container, const struct block_visitor *visitor);
 
     /* ---- Its commands ---- */
 

@@ -109,8 +109,9 @@ void cold_parts_drop_some(struct container_parts *parts, uint32_t looks_max)
     struct cold_parts *cold = &parts->cold;
     drop_skipped(parts, looks_max);
     uint32_t position = operations->find(container, cold->swept_number);
-    for (; position + 1 < operations->count(container) && looks_max > 0; position++, looks_max--) {
+    for (; position + 1 < operations->count(container) && looks_max > 0; position++) {
         const struct part_facts part = operations->facts(container, position);
+        looks_max -= part.bytes > 0;
         if (!try_drop(parts, position, part)) {
             if (!has_edits(parts) || part.number > cold->edited_last) {
                 return; /* All later parts are unsaved too. */

@@ -16,12 +16,13 @@
 #include "base/limits.h"
 #include "kv/cold_state.h"
 
+enum { COLD_STUB_BYTES = 64 };
+
 /* The memory that dropping a part frees. A part that is too large to load is never dropped. */
 static inline uint64_t cold_parts_gain(uint64_t bytes)
 {
-    enum { STUB_BYTES = 64 };
     return bytes == 0 || bytes > LIMIT_COLD_VALUE_BYTES ? 0
-           : bytes > STUB_BYTES                         ? bytes - STUB_BYTES
+           : bytes > COLD_STUB_BYTES                    ? bytes - COLD_STUB_BYTES
                                                         : 1;
 }
 
@@ -55,7 +56,7 @@ uint64_t cold_parts_removed_bytes(const struct container_parts *parts);
 /* The memory of the parts that can be dropped, now or once they are saved. */
 uint64_t cold_parts_loose_bytes(const struct container_parts *parts);
 
-/* Looks at up to looks_max parts, the oldest first, and drops the saved ones. */
+/* Looks at up to looks_max parts that can be cold, the oldest first, and drops the saved ones. */
 void cold_parts_drop_some(struct container_parts *parts, uint32_t looks_max);
 
 /* For the walk of a snapshot, which is at a saved part. Returns the next position at which a part

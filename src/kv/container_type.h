@@ -23,9 +23,12 @@ struct parts_operations {
     enum result (*restore)(struct container_parts *parts, uint64_t number,
                            const struct state_row *row);
     const struct cold_operations *cold; /* NULL: its parts leave memory only all together */
-    uint32_t small_bytes_max;           /* a container with more memory gets parts */
-    uint8_t position_bits; /* for dense_parts.h: a part has 2 to this power positions */
-    bool is_permanent;     /* a container keeps its parts when it shrinks */
+    /* For dense_parts.h, if the parts are the positions of cold instead of those of the elements:
+     * appends the elements of a part, which may have none. */
+    void (*encode_part)(const struct container *container, uint64_t part, struct buf *out);
+    uint32_t small_bytes_max; /* a container with more memory gets parts */
+    uint8_t position_bits;    /* for dense_parts.h: a part has 2 to this power positions */
+    bool is_permanent;        /* a container keeps its parts when it shrinks */
 };
 
 #define LARGE_CONTAINER_BYTES_MIN (256u * 1024)

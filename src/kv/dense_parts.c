@@ -15,6 +15,9 @@ static uint64_t part_elements(const struct container_parts *parts)
 
 static uint64_t parts_count(const struct container_parts *parts)
 {
+    if (parts->type->parts->encode_part != NULL) {
+        return parts->type->parts->cold->count(&parts->container->head);
+    }
     return (parts->container->count + part_elements(parts) - 1) >> position_bits(parts);
 }
 
@@ -38,14 +41,14 @@ static void put_part(struct container_parts *parts, uint64_t part, struct buf *o
     uint64_t end = first + part_elements(parts);
     struct gone_part row = {.number = part, .modified_index = parts->modified[part]};
     end = end < parts->container->count ? end : parts->container->count;
-    if (first >= end) {
-        container_parts_put_row(parts, row, NULL, out);
-        return;
-    }
     struct buf elements = {0};
-    parts->type->operations->encode(&parts->container->head, first, end, &elements);
+    if (parts->type->parts->encode_part != NULL) {
+        parts->type->parts->encode_part(&parts->container->head, part, &elements);
+    } else if (first < end) {
+        parts->type->operations->encode(&parts->container->head, first, end, &elements);
+    }
     struct slice bytes = buf_slice(&elements);
-    container_parts_put_row(parts, row, &bytes, out);
+    container_parts_put_row(parts, row, bytes.size > 0 ? &bytes : NULL, out);
     buf_deinit(&elements);
 }
 
@@ -61,14 +64,14 @@ void dense_parts_touch_position(struct container_parts *parts, uint64_t position
     parts->modified_index = window->applied_index;
 }
 
-static void begin(struct container_parts *parts)
+void dense_parts_begin(struct container_parts *parts)
 {
     (void)modified_of(parts, parts_count(parts) - 1);
 }
 
 /* ---- The walk ---- */
 
-static void begin_walk(struct container_parts *parts)
+void dense_parts_begin_walk(struct container_parts *parts)
 {
     /* Parts at the end that are empty are forgotten once a snapshot has shown that. */
     uint64_t count = parts_count(parts);
@@ -79,15 +82,18 @@ static void begin_walk(struct container_parts *parts)
     parts->next_part = 0;
 }
 
-static bool walk(struct container_parts *parts, struct encode_budget *budget)
+bool dense_parts_walk(struct container_parts *parts, struct encode_budget *budget)
 {
+    /* A value that exceeds memory has very many unchanged parts, which are quick to pass. */
+    const uint64_t passed_mask = parts->type->parts->cold == NULL ? 0 : 63;
     while (parts->next_part < parts->modified_count && !encode_budget_is_spent(budget)) {
         uint64_t part = parts->next_part;
-        if (container_parts_is_wanted(parts, parts->modified[part])) {
+        const bool is_wanted = container_parts_is_wanted(parts, parts->modified[part]);
+        if (is_wanted) {
             put_part(parts, part, budget->out);
         }
         parts->next_part++;
-        budget->looks++;
+        budget->looks += is_wanted || (part & passed_mask) == 0;
     }
     return parts->next_part >= parts->modified_count;
 }
@@ -116,16 +122,16 @@ static enum result restore(struct container_parts *parts, uint64_t number,
     return RESULT_CORRUPT;
 }
 
-const struct parts_operations dense_parts_of_many = {.begin = begin,
-                                                     .begin_walk = begin_walk,
-                                                     .walk = walk,
+const struct parts_operations dense_parts_of_many = {.begin = dense_parts_begin,
+                                                     .begin_walk = dense_parts_begin_walk,
+                                                     .walk = dense_parts_walk,
                                                      .restore = restore,
                                                      .small_bytes_max = LARGE_CONTAINER_BYTES_MIN,
                                                      .position_bits = DENSE_PART_BITS};
 
 /* A row for each large element adds little, so parts pay off from a few elements on. */
-const struct parts_operations dense_parts_of_one = {.begin = begin,
-                                                    .begin_walk = begin_walk,
-                                                    .walk = walk,
+const struct parts_operations dense_parts_of_one = {.begin = dense_parts_begin,
+                                                    .begin_walk = dense_parts_begin_walk,
+                                                    .walk = dense_parts_walk,
                                                     .restore = restore,
                                                     .small_bytes_max = 32 * 1024};

@@ -18,6 +18,11 @@ extern const struct parts_operations dense_parts_of_many;
 /* A part has one large element, such as a block. */
 extern const struct parts_operations dense_parts_of_one;
 
+/* The operations of both, for a type that has its own encode_part. */
+void dense_parts_begin(struct container_parts *parts);
+void dense_parts_begin_walk(struct container_parts *parts);
+bool dense_parts_walk(struct container_parts *parts, struct encode_budget *budget);
+
 /* The element at a position is about to change. */
 void dense_parts_touch_position(struct container_parts *parts, uint64_t position);
 

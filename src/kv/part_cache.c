@@ -22,8 +22,8 @@ enum {
 struct page_name {
     uint64_t slot;
     uint64_t first;
+    uint64_t index; /* A type may give the number of a removed part to a new one. */
     uint64_t last;
-    uint64_t index;
 };
 #define PAGE_NAME_BYTES offsetof(struct page_name, last)
 
@@ -43,6 +43,7 @@ struct page {
     struct page_list *list; /* NULL: it waits for its run */
     struct run *run;
     uint64_t number;
+    uint64_t modified_index;
     void *cell;
     size_t cell_bytes;
     uint64_t streak_bytes; /* of the first reader that used it */
@@ -67,10 +68,10 @@ static struct part_facts facts_of(const struct container_parts *parts, uint32_t 
 
 /* ---- Pages ---- */
 
-static struct page *find_page(const struct container_parts *parts, uint64_t number)
+static struct page *find_page(const struct container_parts *parts, struct part_facts part)
 {
     const struct name_table *table = &cache_of(parts)->table;
-    const struct page_name name = {.slot = parts->slot, .first = number};
+    const struct page_name name = {parts->slot, part.number, part.modified_index, 0};
     return NAME_OWNER(
         name_table_find(table, name_table_key(table, 0, slice_of(&name, PAGE_NAME_BYTES))),
         struct page);
@@ -148,7 +149,7 @@ static struct name_key key_of_run(const struct part_cache *cache, const struct r
                                   struct page_name *out)
 {
     *out =
-        (struct page_name){name->parts_slot, name->first_part, name->last_part, name->parts_index};
+        (struct page_name){name->parts_slot, name->first_part, name->parts_index, name->last_part};
     return name_table_key(&cache->table, 0, slice_of(out, sizeof(*out)));
 }
 
@@ -182,7 +183,7 @@ static struct row_name plan_run(const struct container_parts *parts, uint32_t fi
     uint32_t position = first;
     for (*bytes = 0; position < *end && *bytes < RUN_BYTES_MAX; position++) {
         const struct part_facts part = facts_of(parts, position);
-        if (!part.is_cold || find_page(parts, part.number) != NULL) {
+        if (!part.is_cold || find_page(parts, part) != NULL) {
             break;
         }
         name.last_part = part.number;
@@ -207,8 +208,10 @@ static struct run *add_run(struct container_parts *parts, const struct row_name 
     name_table_add(&cache->table, &run->entry, key);
     for (uint32_t position = first; position < end; position++) {
         struct page *page = mem_alloc(sizeof(*page) + PAGE_NAME_BYTES);
-        text.first = facts_of(parts, position).number;
-        *page = (struct page){.run = run, .number = text.first};
+        const struct part_facts part = facts_of(parts, position);
+        text.first = part.number;
+        text.index = part.modified_index;
+        *page = (struct page){.run = run, .number = text.first, .modified_index = text.index};
         list_push_back(&parts->cold.pages, &page->link);
         list_push_back(&run->pages, &page->place);
         name_table_add(&cache->table, &page->entry,
@@ -242,9 +245,12 @@ static enum result finish_run(struct run *run, struct slice rows)
         struct page *page = LIST_MEMBER(run->pages.next, struct page, place);
         const uint32_t position = operations->find(container, page->number);
         struct state_row row;
-        if (position == count_of(parts) || facts_of(parts, position).number != page->number) {
+        const struct part_facts part =
+            position == count_of(parts) ? (struct part_facts){0} : facts_of(parts, position);
+        if (!part.is_cold || part.number != page->number ||
+            part.modified_index != page->modified_index) {
             free_page(cache, page);
-        } else if (seek_row(&reader, facts_of(parts, position), &row) &&
+        } else if (seek_row(&reader, part, &row) &&
                    (page->cell = operations->decode(container, position, row.value,
                                                     &page->cell_bytes)) != NULL) {
             page->run = NULL;
@@ -296,7 +302,7 @@ void part_cache_want(struct container_parts *parts, uint32_t first, uint32_t end
     const struct run *ordered = NULL;
     while (first < end && request->worst != WANTED_LATER) {
         const struct part_facts part = facts_of(parts, first);
-        struct page *page = part.is_cold ? find_page(parts, part.number) : NULL;
+        struct page *page = part.is_cold ? find_page(parts, part) : NULL;
         uint32_t next = first + 1;
         if (page != NULL && page->run == NULL) {
             move_page(cache, page, &cache->unread);
@@ -338,7 +344,7 @@ static void read_ahead(struct container_parts *parts, uint32_t position,
     const uint32_t half = (count + 1) / 2;
     const struct part_facts probe =
         facts_of(parts, reader->is_backward ? position - half : position + half);
-    if (probe.is_cold && find_page(parts, probe.number) == NULL) {
+    if (probe.is_cold && find_page(parts, probe) == NULL) {
         const uint32_t first = reader->is_backward ? position - count : position + 1;
         part_cache_want(parts, first, first + count,
                         &(struct value_request){.rank = reader->polls ? reader->rank : LOAD_AHEAD});
@@ -351,7 +357,7 @@ static void find_streak(const struct container_parts *parts, uint32_t position,
 {
     const uint32_t before = reader->is_backward ? position + 1 : position - 1;
     if ((page == NULL || page->streak_bytes == 0) && before < count_of(parts)) {
-        page = find_page(parts, facts_of(parts, before).number);
+        page = find_page(parts, facts_of(parts, before));
     }
     reader->streak_bytes = page == NULL ? 0 : page->streak_bytes;
     reader->reads_ahead = reader->streak_bytes > 0;
@@ -385,7 +391,7 @@ static struct page *load_page(struct container_parts *parts, uint32_t position,
     const struct part_facts part = facts_of(parts, position);
     struct page *page;
     cache->waited_bytes += reader->polls ? 0 : part.bytes;
-    while ((page = find_page(parts, part.number)) == NULL || page->run != NULL) {
+    while ((page = find_page(parts, part)) == NULL || page->run != NULL) {
         if (!reader->polls &&
             (cache->is_for_digest || !cache->allows_waits || !loader->can_wait(loader->context))) {
             read_now(parts, position, page, reader);
@@ -409,7 +415,7 @@ static struct page *read_page(struct container_parts *parts, uint32_t position,
 {
     struct part_cache *cache = cache_of(parts);
     const struct part_facts part = facts_of(parts, position);
-    struct page *page = find_page(parts, part.number);
+    struct page *page = find_page(parts, part);
     const bool has_begun = reader->streak_bytes > 0;
     if (!has_begun) {
         find_streak(parts, position, page, reader);

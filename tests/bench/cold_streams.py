@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """cold_streams.py -- a stream that is much larger than memory, and the capacity that maxdata adds.
 
-    tests/bench/cold_streams.py BUILD [--megabytes N] [--rounds N] [--only capacity|speed]
+    tests/bench/cold_streams.py BUILD [--megabytes N] [--rounds N] [--only capacity|speed] [--shape WORD]
 
 Three nodes hold 2 GB of entries of 500 bytes. Each runs in a memory cgroup of 512 MB, which also
 bounds its page cache, so this needs root. The capacity is what one node accepts until it answers OOM.
@@ -34,12 +34,20 @@ def document(number: int) -> str:
     return json.dumps({f"field{i}": "v" * 90 for i in range(20 + number * 7919 % 980)})
 
 
+def temperatures(number: int, key: str, count: int) -> list[str]:
+    """A script adds them, because formatting millions of samples here would take longer."""
+    return ["EVAL", "for i = ARGV[1] * ARGV[2], (ARGV[1] + 1) * ARGV[2] - 1 do redis.call('TS.ADD', KEYS[1], "
+            "i * 1000 + math.random(0, 99), math.random(1500, 2500) / 100) end", "1", key, str(number), str(count)]
+
+
 # For each shape: the target, the commands of one step, and how many steps are sent at once.
 SHAPES: dict[str, tuple[float, Callable[[int], list[str]], int]] = {
     "streams with entries of 500 bytes": (25, lambda _: ["XADD", "events", "*", "event", EVENT], 500),
     "JSON documents of 2 to 100 KB": (25, lambda i: ["JSON.SET", f"doc:{i}", "$", document(i % 50)], 10),
     "sorted sets of 20,000 members": (
         25, lambda i: ["ZADD", f"board:{i}", *(word for n in range(20000) for word in (str(n), f"player:{n}"))], 1),
+    "one time series": (20, lambda i: temperatures(i, "series", 12000), 1),
+    "time series of 100 KB": (20, lambda i: temperatures(0, f"series:{i}", 12000 + i * 7919 % 500), 1),
     "sessions of 1.5 KB": (10, lambda i: ["SET", f"session:{i:024}", EVENT * 3, "EX", "86400"], 200),
 }
 
@@ -66,9 +74,11 @@ def count_accepted(build: str, directory: str, shape: str, *options: str) -> flo
     raise AssertionError
 
 
-def measure_capacity(build: str, directory: str) -> list[Row]:
+def measure_capacity(build: str, directory: str, word: str) -> list[Row]:
     rows = []
     for shape, (target, _, _) in SHAPES.items():
+        if word not in shape:
+            continue
         rows.append(row := Row(f"capacity up to {CAPACITY_MAX}, {shape}", "count", "other", target))
         row.add("other", count_accepted(build, directory, shape))
         row.add("quorum", count_accepted(build, directory, shape, f"--maxdata={CAPACITY_MAX * CAPACITY_MEMORY_MB}mb"))
@@ -156,8 +166,8 @@ def measure_speed(build: str, directory: str, megabytes: int, count: int) -> lis
         return rows
 
 
-def run(build: str, directory: str, megabytes: int = 2048, count: int = 5, only: str | None = None) -> Results:
-    return Results([*(measure_capacity(build, directory) if only != "speed" else []),
+def run(build: str, directory: str, megabytes: int = 2048, count: int = 5, only: str | None = None, shape: str = "") -> Results:
+    return Results([*(measure_capacity(build, directory, shape) if only != "speed" else []),
                     *(measure_speed(build, directory, megabytes, count) if only != "capacity" else [])], "")
 
 
@@ -167,9 +177,11 @@ def main() -> None:
     parser.add_argument("--megabytes", type=int, default=2048)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--only", choices=["capacity", "speed"])
+    parser.add_argument("--shape", default="", help="a word in the names of the capacities to measure")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=".") as directory:
-        print(run(os.path.abspath(options.build), os.path.abspath(directory), options.megabytes, options.rounds, options.only))
+        print(run(os.path.abspath(options.build), os.path.abspath(directory), options.megabytes, options.rounds, options.only,
+                  options.shape))
 
 
 if __name__ == "__main__":

@@ -8,7 +8,9 @@
 #include "base/rdb.h"
 #include "cli/import/import_elements.h"
 #include "cli/import/import_entries.h"
-#include "kv/container.h"
+#include "command/module_types.h"
+#include "kv/block/blocks.h"
+#include "kv/container_parts.h"
 #include "kv/keyspace/keyspace_cold.h"
 #include "kv/types/container_types.h"
 
@@ -216,11 +218,27 @@ static uint64_t key_bytes(const struct import_rdb_item *item, uint64_t inside)
            (item->expiry_ms != 0 ? ITEM_EXPIRY + KEY_IN_EXPIRY_HEAP : 0);
 }
 
+/* The memory that a value frees if its blocks leave memory singly, less their bookkeeping. */
+static uint64_t old_blocks_bytes(const struct container *container)
+{
+    uint64_t bytes = 0;
+    for (uint32_t number = 0; number < blocks_end(container); number++) {
+        bytes += blocks_droppable_bytes(container, number);
+    }
+    return container_memory(container) < COLD_PARTS_BYTES_MIN
+               ? 0
+               : minus_u64(bytes, sizeof(struct container_parts) +
+                                      blocks_end(container) * sizeof(uint64_t));
+}
+
 struct footprint import_footprint(const struct import_rdb_item *item, bool has_maxdata)
 {
     if (item->module != NULL) {
         const uint64_t key = key_bytes(item, ITEM_POINTER);
         const uint64_t whole = key + container_memory(item->module);
+        if (has_maxdata && module_type_of(item->module->type)->visit_blocks != NULL) {
+            return (struct footprint){whole - old_blocks_bytes(item->module), whole};
+        }
         return (struct footprint){
             has_maxdata && container_data_bytes(item->module) <= LIMIT_COLD_VALUE_BYTES ? key
                                                                                         : whole,

@@ -44,7 +44,7 @@ static struct figures gather(const struct replica *replica)
         {"cold_keys:", "quorum_cold_keys", "Keys whose values are only on disk.", cold.cold_keys,
          false},
         {"cold_stream_nodes:", "quorum_cold_stream_nodes",
-         "Nodes of streams whose entries are only on disk.", cold.cold_parts, false},
+         "Stream nodes and time series chunks that are only on disk.", cold.cold_parts, false},
         {"cold_bytes:", "quorum_cold_bytes", "Size of the values that are only on disk.",
          cold.cold_bytes, false},
         {"key_lookups:", "quorum_key_lookups_total",

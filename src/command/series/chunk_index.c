@@ -45,7 +45,8 @@ static struct index_page page_at(const struct container *container, uint32_t pos
                                            page_number_range(position, 0).offset);
     const struct slice bytes = blocks_get(container, number);
     const size_t count = bytes.size / ENTRY_BYTES;
-    return number <= ROOT_BLOCK || bytes.size % ENTRY_BYTES != 1 || count > PAGE_ENTRIES_MAX
+    return number <= ROOT_BLOCK || bytes.size % ENTRY_BYTES != 1 || count > PAGE_ENTRIES_MAX ||
+                   bytes.bytes == NULL || bytes.bytes[0] != 0
                ? (struct index_page){0}
                : (struct index_page){bytes.bytes + 1, (uint32_t)count, number};
 }

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "kv/part_cache.h"
 
 _Static_assert(SERIES_HEAD_BYTES_MAX + CHUNK_BYTES_MAX <= (int)BLOCK_BYTES_MAX, "block 0 fits");
 
@@ -90,12 +91,13 @@ struct chunk_place series_find_chunk(const struct series *series, int64_t time)
     return place;
 }
 
-struct chunk series_read_chunk(const struct series *series, const struct chunk_entry *entry)
+struct chunk series_scan_chunk(const struct series *series, const struct chunk_entry *entry,
+                               struct part_reader *reader)
 {
     if (entry->number == 0) {
         return series->newest;
     }
-    const struct slice block = blocks_get(series->container, entry->number);
+    const struct slice block = blocks_read(series->container, entry->number, reader);
     struct chunk chunk;
     return block.size > 0 && chunk_open(slice_of(block.bytes + 1, block.size - 1), &chunk)
                ? chunk
@@ -178,6 +180,9 @@ static void drop_expired_chunks(struct container *container)
 
 /* ---- Edits before the end ---- */
 
+/* A reader that counts as begun does not read ahead, even if its chunk was used before. */
+#define ONE_CHUNK (&(struct part_reader){.streak_bytes = 1})
+
 uint32_t series_edit_samples(const struct series_edit *edit, struct sample *samples, uint32_t count)
 {
     uint32_t end = count;
@@ -211,7 +216,7 @@ static uint32_t encode_samples(struct chunk_writer *writer, const struct sample 
 static void rewrite_chunk(struct container *container, const struct series *series,
                           const struct chunk_entry *entry, const struct series_edit *edit)
 {
-    const struct chunk chunk = series_read_chunk(series, entry);
+    const struct chunk chunk = series_scan_chunk(series, entry, ONE_CHUNK);
     struct chunk_reader reader = chunk_reader_of(&chunk);
     struct sample *samples = mem_alloc((chunk.count + 1) * sizeof(*samples));
     const uint32_t count =
@@ -246,8 +251,8 @@ static void refill_newest(struct container *container)
         return;
     }
     const struct chunk_entry entry = chunk_index_find(container, end.owned_from - 1).entry;
-    if (series_read_chunk(&series, &entry).count > 0) {
-        const struct slice block = blocks_get(container, entry.number);
+    if (series_scan_chunk(&series, &entry, ONE_CHUNK).count > 0) {
+        const struct slice block = blocks_read(container, entry.number, ONE_CHUNK);
         put_newest(container, series.head.size, 0, slice_of(block.bytes + 1, block.size - 1));
         remove_old_chunk(container, &entry);
     }

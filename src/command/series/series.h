@@ -84,8 +84,17 @@ static inline int64_t series_horizon(const struct series *series)
 /* As chunk_index_find, but the newest chunk, whose number is 0, owns all later times. */
 struct chunk_place series_find_chunk(const struct series *series, int64_t time);
 
-/* Returns the chunk of an entry, which is empty if it is damaged. */
-struct chunk series_read_chunk(const struct series *series, const struct chunk_entry *entry);
+/* Returns the chunk of an entry, which is empty if it is damaged. A cold chunk is loaded, and stays
+ * valid as for blocks_read. The reader holds the state of the read-ahead, and must not poll. */
+struct chunk series_scan_chunk(const struct series *series, const struct chunk_entry *entry,
+                               struct part_reader *reader);
+
+/* The same for a caller that reads forwards, and has no reader. */
+static inline struct chunk series_read_chunk(const struct series *series,
+                                             const struct chunk_entry *entry)
+{
+    return series_scan_chunk(series, entry, NULL);
+}
 
 /* ---- Changes ---- */
 

@@ -1,6 +1,7 @@
 /* series_codec.c -- the RDB encoding of a time series, and the descriptor of the type. */
 #include "command/module_types.h"
 #include "command/series/rule.h"
+#include "command/series/series_reach.h"
 
 static void write_series(const struct container *container, struct buf *out)
 {
@@ -20,6 +21,7 @@ static const struct module series_module = {"timeseries", 80600, .position = 3,
 const struct module_type series_module_type = {
     .module = &series_module,
     .codec = {.version = 8, .write = write_series, .read = read_series},
+    .visit_blocks = series_reach,
     .category = "timeseries",
     .group = "timeseries",
     .heading = "Time series",

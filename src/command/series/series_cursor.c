@@ -41,7 +41,7 @@ static bool owns_edited_sample(const struct series_edit *edit, const struct chun
 
 static void decode_chunk(struct series_cursor *cursor, const struct chunk_place *place)
 {
-    const struct chunk chunk = series_read_chunk(cursor->series, &place->entry);
+    const struct chunk chunk = series_scan_chunk(cursor->series, &place->entry, &cursor->reader);
     struct chunk_reader reader = chunk_reader_of(&chunk);
     if (cursor->capacity <= chunk.count) {
         mem_free(cursor->samples);
@@ -136,6 +136,7 @@ static struct sample_run find_run(struct series_cursor *cursor, struct times tim
                 break;
             }
             if (is_decoded) {
+                cursor->reader.is_backward = is_last;
                 decode_chunk(cursor, &place);
             }
         }

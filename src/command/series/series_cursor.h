@@ -8,6 +8,7 @@
 
 #include "command/meter.h"
 #include "command/series/series.h"
+#include "kv/part_cache.h"
 
 enum { SAMPLE_FILTER_TIMES_MAX = 128 };
 
@@ -34,6 +35,7 @@ struct series_cursor {
     uint32_t hint; /* the result of the last search */
     int64_t owned_from;
     int64_t owned_to;
+    struct part_reader reader;
 };
 
 void series_cursor_deinit(struct series_cursor *cursor);

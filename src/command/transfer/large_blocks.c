@@ -2,6 +2,7 @@
 #include "command/transfer/apply_operations.h"
 #include "command/transfer/large_value.h"
 #include "kv/block/blocks.h"
+#include "kv/part_cache.h"
 
 /* ---- The source ---- */
 
@@ -12,12 +13,19 @@ static uint64_t find_end(const struct value *value)
 
 static bool send_blocks(struct large_value *large, const struct value *value)
 {
+    struct part_reader reader = {.polls = large->polls, .rank = large->rank};
+    large->is_starved = false;
     for (; large->position < find_end(value) && !record_queue_is_full(large->queue);
          large->position++) {
         const uint32_t number = blocks_next(value->container, (uint32_t)large->position);
+        const struct slice block = blocks_read(value->container, number, &reader);
+        if (block.bytes == NULL) {
+            large->is_starved = true;
+            return false;
+        }
         struct buf *out = large_value_operation(large, OPERATION_PUT);
         bytes_put_varint(out, number);
-        bytes_put_slice(out, blocks_get(value->container, number));
+        bytes_put_slice(out, block);
         large->position = number;
     }
     return large->position >= find_end(value);

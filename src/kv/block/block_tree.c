@@ -139,6 +139,6 @@ uint32_t block_tree_compact(struct block_tree *tree, uint32_t number)
     for (uint32_t bits = tree->bits; bits > 0; entry = block_entry_child(entry, number, &bits)) {
         entry->node = cell_compact(entry->node, node_bytes(bits));
     }
-    entry->bytes = cell_compact(entry->bytes, entry->size);
+    entry->bytes = entry->bytes == NULL ? NULL : cell_compact(entry->bytes, entry->size);
     return entry->size;
 }

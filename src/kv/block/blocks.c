@@ -2,7 +2,9 @@
 #include "kv/block/blocks.h"
 
 #include "base/min_max.h"
+#include "kv/block/block_parts.h"
 #include "kv/dense_parts.h"
+#include "kv/part_cache.h"
 
 static struct blocks *blocks_of(struct container *container)
 {
@@ -66,21 +68,33 @@ static void set_count(struct blocks *blocks, uint64_t count)
 
 static void set_size(struct blocks *blocks, struct block_entry *block, uint32_t size)
 {
-    blocks->container.bytes += cell_size(size) - cell_size(block->size);
+    blocks->container.bytes += block->bytes == NULL ? 0 : cell_size(size) - cell_size(block->size);
     blocks->container.text_bytes += (uint64_t)size - block->size;
     block->size = size;
+}
+
+static void touch_position(struct blocks *blocks, uint64_t position)
+{
+    if (block_parts_of(&blocks->container.head) == NULL) {
+        dense_parts_touch(&blocks->container, position);
+    }
 }
 
 static void add_block(struct blocks *blocks, uint32_t number, struct slice bytes)
 {
     const uint32_t position = (uint32_t)blocks->container.count;
-    dense_parts_touch(&blocks->container, position);
+    touch_position(blocks, position);
     set_count(blocks, position + 1);
     *number_at(blocks, position) = number;
     struct block_entry *block = block_tree_add(&blocks->tree, number, &blocks->container.bytes);
-    block->bytes = copy_to_cell(bytes);
+    block->bytes = bytes.bytes == NULL ? NULL : copy_to_cell(bytes);
     block->position = position;
     set_size(blocks, block, (uint32_t)bytes.size);
+}
+
+void blocks_add_stub(struct container *container, uint32_t number, uint32_t size)
+{
+    add_block(blocks_of(container), number, (struct slice){.size = size});
 }
 
 /* Returns the size that the block had. */
@@ -89,12 +103,14 @@ static uint32_t remove_block(struct blocks *blocks, uint32_t number)
     struct block_entry *block = block_tree_find(&blocks->tree, number);
     const uint32_t size = block->size;
     const uint64_t last = blocks->container.count - 1;
-    dense_parts_touch(&blocks->container, block->position);
-    dense_parts_touch(&blocks->container, last);
+    touch_position(blocks, block->position);
+    touch_position(blocks, last);
     *number_at(blocks, block->position) = *number_at(blocks, last);
     block_tree_find(&blocks->tree, *number_at(blocks, last))->position = block->position;
     set_count(blocks, last);
-    cell_free(block->bytes, size);
+    if (block->bytes != NULL) {
+        cell_free(block->bytes, size);
+    }
     set_size(blocks, block, 0);
     block_tree_remove(&blocks->tree, number, &blocks->container.bytes);
     return size;
@@ -132,6 +148,7 @@ uint32_t blocks_find_unused(struct container *container)
 void blocks_splice(struct container *container, struct block_range range, struct slice bytes)
 {
     struct blocks *blocks = blocks_of(container);
+    struct container_parts *parts = block_parts_of(container);
     struct block_entry *block = block_tree_find(&blocks->tree, range.number);
     const uint32_t size = block == NULL ? 0 : block->size;
     const size_t new_size = size - range.size + bytes.size;
@@ -140,23 +157,30 @@ void blocks_splice(struct container *container, struct block_range range, struct
     if (range.size == 0 && bytes.size == 0) {
         return;
     }
+    if (parts != NULL && block != NULL && block->bytes == NULL && new_size > 0) {
+        (void)part_cache_warm(parts, range.number, &(struct part_reader){0});
+    }
     container_note(&blocks->container, CONTAINER_SPLICE,
                    (uint64_t)range.number << 32 | range.offset << 16 | range.size, bytes,
                    slice_of(NULL, 0));
+    if (parts != NULL) {
+        block_parts_begin_change(parts, range.number);
+    }
     if (block == NULL) {
         add_block(blocks, range.number, bytes);
-        return;
-    }
-    if (new_size == 0) {
+    } else if (new_size == 0) {
         (void)remove_block(blocks, range.number);
-        return;
+    } else {
+        touch_position(blocks, block->position);
+        if (new_size != size) {
+            resize_block(blocks, block, (uint32_t)new_size, size - range.offset - range.size);
+        }
+        if (bytes.size > 0) {
+            memcpy(block->bytes + range.offset, bytes.bytes, bytes.size);
+        }
     }
-    dense_parts_touch(&blocks->container, block->position);
-    if (new_size != size) {
-        resize_block(blocks, block, (uint32_t)new_size, size - range.offset - range.size);
-    }
-    if (bytes.size > 0) {
-        memcpy(block->bytes + range.offset, bytes.bytes, bytes.size);
+    if (parts != NULL) {
+        block_parts_end_change(parts, range.number);
     }
 }
 
@@ -195,7 +219,7 @@ static void encode(const struct container *container, uint64_t first, uint64_t e
         number = is_whole ? blocks_next(container, number)
                           : *number_at(blocks_of_const(container), position);
         bytes_put_varint(out, number);
-        bytes_put_slice(out, blocks_get(container, number));
+        bytes_put_slice(out, blocks_read(container, number, NULL));
     }
 }
 
@@ -217,7 +241,7 @@ static void copy(struct container *container, const struct container *from)
 {
     for (uint32_t number = blocks_next(from, 0); number < blocks_end(from);
          number = blocks_next(from, number + 1)) {
-        blocks_put(container, number, blocks_get(from, number));
+        blocks_put(container, number, blocks_read(from, number, NULL));
     }
 }
 

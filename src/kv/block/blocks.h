@@ -27,16 +27,20 @@ enum {
     /* A container that has only block 0, of at most this size, rests in one allocation. */
     BLOCKS_PACK_BYTES_MAX = 4096,
     BLOCKS_ZEROS_BYTES = 4096,
-    /* In a time series, the first byte of the blocks after block 0 that may leave memory. */
+    /* In a time series, a block may leave memory if it has this number or a higher one, and begins
+     * with this byte (block_parts.h). */
+    BLOCK_FIRST_COLD = 2,
     BLOCK_MAY_BE_COLD = 1,
 };
+
+struct part_reader;
 
 struct blocks {
     struct full_container container;
     struct block_tree tree;
     /* The numbers of the blocks (uint32_t) in a dense order, which is local to the node. A new
      * block is last, and the last block takes the position of a removed one. Each position is a
-     * part of a snapshot (dense_parts.h). */
+     * part of a snapshot (dense_parts.h), except with block_parts.h. */
     struct paged_array numbers;
 };
 
@@ -48,7 +52,8 @@ static inline uint32_t blocks_end(const struct container *container)
     return container->is_pack ? 1 : ((const struct blocks *)(const void *)container)->tree.end;
 }
 
-/* The bytes of a block; empty if there is none. They are not aligned. */
+/* The bytes of a block; empty if there is none. They are not aligned. For a cold block, the
+ * size is right, but the pointer is NULL. */
 static inline struct slice blocks_get(const struct container *container, uint32_t number)
 {
     if (container->is_pack) {
@@ -59,6 +64,14 @@ static inline struct slice blocks_get(const struct container *container, uint32_
         block_tree_find(&((const struct blocks *)(const void *)container)->tree, number);
     return block == NULL ? slice_of(NULL, 0) : slice_of(block->bytes, block->size);
 }
+
+/* As blocks_get, but loads a cold block as part_cache_read does (kv/part_cache.h), which also tells
+ * how long it is valid. The reader may be NULL. The pointer is NULL if the reader has to poll. */
+struct slice blocks_read(const struct container *container, uint32_t number,
+                         struct part_reader *reader);
+
+/* The memory that a block of a time series frees while it is cold; 0: it stays in memory. */
+uint64_t blocks_droppable_bytes(const struct container *container, uint32_t number);
 
 /* The lowest number from this one on that has a block; at least blocks_end if there is none. Loops
  * should use it, because a value with few blocks can have high numbers. */
@@ -76,7 +89,8 @@ struct block_range {
 
 /* Replaces a range with bytes, which must not lie in that block. This is the only kind of change:
  * it creates a block that was empty, and removes one that becomes empty. The range must be within
- * the block, and the result within BLOCK_BYTES_MAX. It is noted even if the bytes are the same. */
+ * the block, and the result within BLOCK_BYTES_MAX. It is noted even if the bytes are the same.
+ * A cold block is loaded first, unless it is removed. */
 void blocks_splice(struct container *container, struct block_range range, struct slice bytes);
 
 /* Replaces a whole block. */

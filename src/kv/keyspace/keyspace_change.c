@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/level.h"
+#include "base/min_max.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
 
@@ -75,6 +76,11 @@ bool keyspace_change_end(struct keyspace_change *change)
         has_changed && !keyspace_is_fresh(keyspace, change->database, change->item);
     keyspace_resize_data(keyspace, &keyspace->databases[change->database],
                          change->data_bytes_before, container_data_bytes(container));
+    if (container_types[container->type].parts->encode_part != NULL) {
+        /* Removed blocks may have been cold. A stream reports its trims itself. */
+        keyspace_release_parts(
+            keyspace, minus_u64(change->data_bytes_before, container_data_bytes(container)));
+    }
     keyspace->steps += full->changes * container_change_steps(container->type);
     keyspace->unpacked_bytes +=
         full->outgrew_pack ? change->data_bytes_before - CONTAINER_EMPTY_DATA_BYTES : 0;

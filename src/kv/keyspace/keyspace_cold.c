@@ -51,6 +51,12 @@ uint64_t keyspace_coolings(const struct keyspace *keyspace)
 
 /* ---- Counts ---- */
 
+/* Such a value never leaves memory as a whole. */
+static bool drops_parts_singly(const struct item *item)
+{
+    return item->type != VALUE_TYPE_STRING && container_types[item->type].parts->cold != NULL;
+}
+
 /* Whether the value of a boxed item is of a kind that can be dropped. */
 static bool is_loose(const struct keyspace *keyspace, const struct item *item)
 {
@@ -58,7 +64,7 @@ static bool is_loose(const struct keyspace *keyspace, const struct item *item)
     if (container == NULL) {
         return item_box(item)->size <= LIMIT_COLD_VALUE_BYTES;
     }
-    return container->type != VALUE_TYPE_STREAM && !item_is_timed(item) &&
+    return !drops_parts_singly(item) && !item_is_timed(item) &&
            (item_parts(item) == NULL || !item_parts(item)->was_huge) &&
            (container_memory(container) >= COLD_VALUE_BYTES_MIN
                 ? keyspace_item_loadable_bytes(item) > 0
@@ -256,7 +262,7 @@ uint64_t keyspace_item_pinned_bytes(const struct item *item)
 uint64_t keyspace_item_loadable_bytes(const struct item *item)
 {
     const uint64_t bytes = item->is_boxed ? item_facts(item).bytes : 0;
-    return item->type != VALUE_TYPE_STREAM && bytes >= COLD_VALUE_BYTES_MIN &&
+    return !drops_parts_singly(item) && bytes >= COLD_VALUE_BYTES_MIN &&
                    bytes <= LIMIT_COLD_VALUE_BYTES
                ? bytes
                : 0;
@@ -316,7 +322,7 @@ void cold_note_released(struct keyspace *keyspace, const struct spot *spot)
         item->modified_index < keyspace->window.applied_index) {
         keyspace->cold.released_bytes += keyspace_item_weight(keyspace, item);
     }
-    if (item->type == VALUE_TYPE_STREAM) {
+    if (drops_parts_singly(item)) {
         keyspace_release_parts(keyspace, item_facts(item).bytes);
     }
 }

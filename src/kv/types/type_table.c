@@ -1,8 +1,8 @@
 /* type_table.c -- see type_table.h. */
 #include "kv/types/type_table.h"
 
+#include "kv/block/block_parts.h"
 #include "kv/block/block_undo.h"
-#include "kv/block/blocks.h"
 #include "kv/dense_parts.h"
 #include "kv/json/json_digest.h"
 #include "kv/stream/stream_digest.h"
@@ -14,11 +14,13 @@
 #include "kv/types/set.h"
 #include "kv/types/sorted_set.h"
 
+#define IN_BLOCKS                                                                                  \
+    .operations = &blocks_operations, .undo = &block_undo, .element_bytes = 32, .change_steps = 10
+
 #define TYPE_IN_BLOCKS(small, large, digest_function)                                              \
     {                                                                                              \
-        .operations = &blocks_operations, .parts = &dense_parts_of_one, .undo = &block_undo,       \
-        .digest = (digest_function), .row = (small), .large_row = (large), .element_bytes = 32,    \
-        .change_steps = 10                                                                         \
+        IN_BLOCKS, .parts = &dense_parts_of_one, .digest = (digest_function), .row = (small),      \
+                   .large_row = (large)                                                            \
     }
 
 #define IN_SORTED_SET                                                                              \
@@ -71,7 +73,8 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_T_DIGEST] = TYPE_IN_BLOCKS(STATE_ROW_T_DIGEST, STATE_ROW_LARGE_T_DIGEST, NULL),
     [VALUE_TYPE_SUGGESTIONS] = {IN_SORTED_SET, .row = STATE_ROW_SUGGESTIONS,
                                 .large_row = STATE_ROW_LARGE_SUGGESTIONS},
-    [VALUE_TYPE_SERIES] = TYPE_IN_BLOCKS(STATE_ROW_SERIES, STATE_ROW_LARGE_SERIES, NULL),
+    [VALUE_TYPE_SERIES] = {IN_BLOCKS, .parts = &block_parts, .row = STATE_ROW_SERIES,
+                           .large_row = STATE_ROW_LARGE_SERIES},
 };
 
 enum value_type container_type_of_row(enum state_row_type row)

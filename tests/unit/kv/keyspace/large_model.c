@@ -268,7 +268,7 @@ void large_step(struct keyspace *keyspace, struct prng *prng, bool is_in_blocks)
     model_compact(keyspace, 100);
 }
 
-/* ---- Streams with tiny nodes ---- */
+/* ---- Streams and time series with tiny parts ---- */
 
 static struct stream_id draw_id(const struct stream *stream, struct prng *prng)
 {
@@ -318,7 +318,26 @@ static void change_tiny_nodes(struct stream *stream, struct prng *prng, bool chu
     }
 }
 
-static void change_some_nodes(struct keyspace *keyspace, struct prng *prng, uint32_t depth)
+/* Few numbers are used again and again. New bytes depend on old ones, as for streams. */
+static void change_tiny_blocks(struct container *container, struct prng *prng, bool churns)
+{
+    const uint32_t number = (uint32_t)prng_below(prng, BLOCKS / 4);
+    const uint32_t size = (uint32_t)blocks_get(container, number).size;
+    const uint64_t what = prng_below(prng, 100);
+    uint8_t bytes[1 + sizeof(uint64_t)] = {what % 8 == 0 ? 0 : BLOCK_MAY_BE_COLD};
+    bytes_set_u64(bytes + 1, hash_bytes(what, blocks_read(container, (uint32_t)what, NULL)));
+    if (what < (churns ? 70 : 30)) {
+        blocks_put(container, number + 1, slice_of(NULL, 0));
+    } else if (what < 75 && size > 0) {
+        blocks_splice(container, (struct block_range){number, size, 0}, slice_of(bytes + 1, 1));
+    } else {
+        blocks_put(container, what < 90 ? blocks_find_unused(container) : number,
+                   slice_of(bytes, sizeof(bytes)));
+    }
+}
+
+static void change_some_parts(struct keyspace *keyspace, struct prng *prng, enum value_type type,
+                              uint32_t depth)
 {
     char name[16];
     const struct slice key = key_name(prng_below(prng, 3), name);
@@ -327,7 +346,7 @@ static void change_some_nodes(struct keyspace *keyspace, struct prng *prng, uint
     if (what < 60 && depth < 2) {
         keyspace_journal_begin(keyspace, &mark);
         for (uint64_t i = prng_below(prng, 4); i > 0; i--) {
-            change_some_nodes(keyspace, prng, depth + 1);
+            change_some_parts(keyspace, prng, type, depth + 1);
         }
         (what < 15 ? keyspace_journal_keep : keyspace_journal_undo)(keyspace, &mark);
     } else if (what == 60) {
@@ -337,18 +356,21 @@ static void change_some_nodes(struct keyspace *keyspace, struct prng *prng, uint
         const bool churns = depth > 0 && what < 75;
         struct keyspace_change change;
         (void)keyspace_lookup_write(keyspace, 0, key);
-        struct stream *stream =
-            stream_of(keyspace_change_begin(&change, keyspace, 0, key, VALUE_TYPE_STREAM));
+        struct container *container = keyspace_change_begin(&change, keyspace, 0, key, type);
         for (uint64_t i = prng_below(prng, churns ? 1000 : 30); i > 0; i--) {
-            change_tiny_nodes(stream, prng, churns);
+            if (type == VALUE_TYPE_STREAM) {
+                change_tiny_nodes(stream_of(container), prng, churns);
+            } else {
+                change_tiny_blocks(container, prng, churns);
+            }
         }
         (void)keyspace_change_end(&change);
     }
 }
 
-void large_stream_step(struct keyspace *keyspace, struct prng *prng)
+void large_parts_step(struct keyspace *keyspace, struct prng *prng, enum value_type type)
 {
-    change_some_nodes(keyspace, prng, 0);
+    change_some_parts(keyspace, prng, type, 0);
     model_compact(keyspace, 100);
 }
 

@@ -12,7 +12,7 @@ void large_step(struct keyspace *keyspace, struct prng *prng, bool is_in_blocks)
 /* How many of the keys are large, as container_parts.h means it. */
 uint32_t large_count(struct keyspace *keyspace);
 
-/* Reads and changes a few streams with tiny nodes, often in sections that are undone. */
-void large_stream_step(struct keyspace *keyspace, struct prng *prng);
+/* Reads and changes a few streams or time series with tiny parts, often in undone sections. */
+void large_parts_step(struct keyspace *keyspace, struct prng *prng, enum value_type type);
 
 #endif

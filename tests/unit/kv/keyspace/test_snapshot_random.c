@@ -180,8 +180,21 @@ static void change_streams(struct keyspace *keyspace, struct prng *prng, uint64_
 {
     (void)grows;
     keyspace_set_applied_index(keyspace, index);
-    large_stream_step(keyspace, prng);
+    large_parts_step(keyspace, prng, VALUE_TYPE_STREAM);
     pass_time_or_flush(keyspace, prng);
+}
+
+static void change_series(struct keyspace *keyspace, struct prng *prng, uint64_t index, bool grows)
+{
+    (void)grows;
+    keyspace_set_applied_index(keyspace, index);
+    large_parts_step(keyspace, prng, VALUE_TYPE_SERIES);
+    pass_time_or_flush(keyspace, prng);
+}
+
+static bool has_cold_parts(const struct run *run)
+{
+    return run->change == change_streams || run->change == change_series;
 }
 
 static void change_both(struct run *run)
@@ -191,7 +204,7 @@ static void change_both(struct run *run)
         run->grows = !run->grows;
     }
     if (run->store.loads_cold && prng_below(&run->chance, 3) == 0) {
-        if (run->change == change_streams) {
+        if (has_cold_parts(run)) {
             keyspace_drop_small_values(run->tested);
         }
         keyspace_limit_values(run->tested, 0, 0);
@@ -304,7 +317,7 @@ static void take_snapshots(struct run *run)
 }
 
 /* The counts return to 0 only if every change has kept them right. */
-static void delete_streams(struct run *run)
+static void delete_values(struct run *run)
 {
     static const char *const keys[] = {"large:0", "large:1", "large:2"};
     keyspace_set_applied_index(run->tested, ++run->index);
@@ -332,8 +345,8 @@ static void run_seed(struct run *run, uint64_t seed)
         change_both(run);
         take_snapshots(run);
     }
-    if (run->change == change_streams) {
-        delete_streams(run);
+    if (has_cold_parts(run)) {
+        delete_values(run);
     }
     keyspace_destroy(run->tested); /* often in the middle of a snapshot */
     keyspace_destroy(run->reference);
@@ -410,6 +423,13 @@ UNIT_TEST_LARGE(snapshot_random, large_containers_are_dropped_and_loaded_between
 UNIT_TEST(snapshot_random, the_nodes_of_streams_are_dropped_read_and_revived)
 {
     const struct run sum = run_seeds(change_streams, LARGE_ROUNDS, true);
+    CU_ASSERT(sum.node_reads > 1000);
+    CU_ASSERT(sum.restarts > 5);
+}
+
+UNIT_TEST(snapshot_random, the_blocks_of_time_series_are_dropped_read_and_revived)
+{
+    const struct run sum = run_seeds(change_series, LARGE_ROUNDS / 2, true);
     CU_ASSERT(sum.node_reads > 1000);
     CU_ASSERT(sum.restarts > 5);
 }
