@@ -14,6 +14,7 @@ from lib.resp import Client
 MEMORY_BYTES = 3 << 20
 TIERED = [*PATIENT, f"--maxmemory={MEMORY_BYTES}", "--maxdata=1gb"]
 ALL_COLD = ["--debug-value-memory=1"]
+AHEAD_BYTES = 64 << 10  # Unused read-ahead may stay in the cache for some seconds.
 MANY = 2_300_000  # samples, which take ten times the memory
 FEW = 20_000
 STEP = 1000
@@ -104,8 +105,8 @@ def test_a_series_survives_a_restart_a_transfer_and_a_slot_move(new_cluster, cou
         cluster.move(slot_of(KEY), new.shard)
         await_cold(new, hot_bytes)
         check(client, 2 * STEP, count)
-    assert new.ask("DEBUG", "DIGEST-VALUE", KEY) == digest
     assert [figure(node, "cold_blocking_reads") for node in cluster.nodes] == [0] * len(cluster.nodes)
+    assert new.ask("DEBUG", "DIGEST-VALUE", KEY) == digest
 
 
 @pytest.mark.parametrize("count", [FEW, pytest.param(MANY, marks=pytest.mark.long)])
@@ -210,13 +211,13 @@ def test_results_equal_those_of_a_node_without_maxdata(new_cluster, build):
                 add(one, 0, FEW)
             for step in range(200):
                 if step % 40 == 0:
-                    await_cold(home(cluster))
+                    await_cold(home(cluster), AHEAD_BYTES)
                 first = chance.randrange(FEW * GAP)
                 last = first + chance.randrange(600 * GAP)
                 command = chance.choice([("TS.ADD", KEY, first, step), ("TS.DEL", KEY, first, last), ("TS.RANGE", KEY, first, last),
                                          ("TS.REVRANGE", KEY, first, last, "AGGREGATION", "twa", 50 * GAP, "EMPTY")])
                 assert client.ask(*command) == reference.ask(*command), command
-            await_cold(node := home(cluster))
+            await_cold(node := home(cluster), AHEAD_BYTES)
             node.restart()
             for key in KEY, "{t}averages":
                 for command in ("TS.RANGE", key, "-", "+"), ("TS.INFO", key, "DEBUG"), ("DEBUG", "DIGEST-VALUE", key):
