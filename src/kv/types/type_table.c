@@ -74,7 +74,7 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_SUGGESTIONS] = {IN_SORTED_SET, .row = STATE_ROW_SUGGESTIONS,
                                 .large_row = STATE_ROW_LARGE_SUGGESTIONS},
     [VALUE_TYPE_SERIES] = {IN_BLOCKS, .parts = &block_parts, .row = STATE_ROW_SERIES,
-                           .large_row = STATE_ROW_LARGE_SERIES},
+                           .large_row = STATE_ROW_LARGE_SERIES, .has_labels = true},
 };
 
 enum value_type container_type_of_row(enum state_row_type row)
