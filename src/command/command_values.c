@@ -9,6 +9,7 @@
 #include "command/command_blocks.h"
 #include "command/command_keys.h"
 #include "command/command_modules.h"
+#include "command/command_search.h"
 #include "command/meter.h"
 #include "command/stream/stream_reach.h"
 #include "kv/block/blocks.h"
@@ -174,6 +175,8 @@ void command_want_values(const struct command_context *context, struct value_req
     }
     if (is_sort(context->command) && request->worst != WANTED_LATER) {
         command_want_patterns(context, request);
+    } else if (command_is_label_query(context->command)) {
+        command_want_labeled(context, request);
     }
 }
 

@@ -33,6 +33,10 @@ void command_want_values(const struct command_context *context, struct value_req
 /* As command_want_values, for the keys that the patterns of SORT name. It is in keys/t_sort.c. */
 void command_want_patterns(const struct command_context *context, struct value_request *request);
 
+/* As command_want_values, for the series that TS.MRANGE selects. It is in series/t_series_query.c.
+ */
+void command_want_labeled(const struct command_context *context, struct value_request *request);
+
 /* For command_run: applies the rules, and orders all values at once. False as command_spend. */
 MUST_CHECK bool command_take_values(const struct command_context *context);
 

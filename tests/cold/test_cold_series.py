@@ -179,10 +179,12 @@ def test_commands_load_only_the_chunks_that_they_need(new_cluster):
     node.ask("CONFIG", "SET", "debug-value-memory", 0)  # The cache keeps what it has loaded from now on.
     for command in [("TS.ADD", KEY, at(FEW), 1), ("TS.INCRBY", KEY, 1, "TIMESTAMP", at(FEW)), ("TS.GET", KEY),
                     ("TS.INFO", KEY, "DEBUG"), ("MEMORY", "USAGE", KEY), ("TS.REVRANGE", KEY, "-", "+", "COUNT", 1),
-                    ("TS.ALTER", KEY, "LABELS", "a", "b"), ("RENAME", KEY, "{t}2"), ("RENAME", "{t}2", KEY), ("EXPIRE", KEY, 1000)]:
+                    ("TS.ALTER", KEY, "LABELS", "a", "b"), ("TS.MGET", "FILTER", "a=b"), ("TS.QUERYINDEX", "a=b"),
+                    ("TS.MRANGE", "-", "+", "FILTER", "a=c"), ("RENAME", KEY, "{t}2"), ("RENAME", "{t}2", KEY), ("EXPIRE", KEY, 1000)]:
         assert count_loads(node, *command) == 0, command
     assert node.ask("MEMORY", "USAGE", KEY) > 13 * FEW
     assert count_loads(node, "TS.RANGE", KEY, at(19_000), at(19_000)) == 1
+    assert count_loads(node, "TS.MRANGE", at(18_000), at(18_000), "FILTER", "a=b") == 1
     assert 4 <= count_loads(node, "TS.RANGE", KEY, at(16_000), "+", "COUNT", 1000) <= 6
     assert 4 <= count_loads(node, "TS.REVRANGE", KEY, "-", at(15_000), "COUNT", 1000) <= 6
     assert 4 <= count_loads(node, "TS.RANGE", KEY, at(12_000), "+", "AGGREGATION", "avg", 100 * GAP, "COUNT", 10) <= 6
@@ -298,6 +300,7 @@ def test_a_command_that_waits_for_the_disk_delays_no_other_client_of_its_node(ne
                          ("TS.CREATERULE", "{t}source", "{t}sums", "AGGREGATION", "sum", GAP)])
         add(client, 0, 3000, "{t}source")
     node = filled(cluster)
+    node.ask("TS.ALTER", KEY, "LABELS", "a", "b")
     node.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": f"{tmp_path}/"}
     node.restart()
     eventually("all chunks are cold", lambda: node.ask("TS.GET", KEY) and figure(node, "hot_value_memory") == 0)
@@ -306,7 +309,7 @@ def test_a_command_that_waits_for_the_disk_delays_no_other_client_of_its_node(ne
             [("TS.RANGE", KEY, at(100), at(2000))], [("TS.REVRANGE", KEY, at(3000), at(4000), "AGGREGATION", "twa", 9 * GAP)],
             [("TS.MADD", KEY, at(6000), 1, KEY, at(7000), 1)], [("TS.DEL", KEY, at(9000), at(11_000))],
             [("MULTI",), ("TS.ADD", KEY, at(13_000), 1), ("TS.RANGE", KEY, at(15_000), at(15_500)), ("EXEC",)],
-            [("TS.ADD", "{t}source", at(500), 1)]]):
+            [("TS.ADD", "{t}source", at(500), 1)], [("TS.MRANGE", at(17_000), at(18_000), "FILTER", "a=b")]]):
         before = figure(node, "cold_reads")
         (fault := tmp_path / str(node.pid)).write_text("READS HANG")
         with node.client() as waiting:

@@ -4,17 +4,25 @@
  */
 #include "base/sort.h"
 #include "command/acl/acl_user.h"
+#include "command/command_blocks.h"
 #include "command/command_handlers.h"
+#include "command/command_values.h"
 #include "command/series/label_merge.h"
 #include "command/series/series_links.h"
-#include "command/series/series_range.h"
+#include "command/series/series_reach.h"
 #include "kv/block/blocks.h"
+#include "kv/cold_parts.h"
 #include "kv/keyspace/keyspace_labeled.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/types/container_types.h"
 #include "kv/types/set.h"
 
-enum { SCANNED_STEPS = 30, MATCH_STEPS = 40, SELECTED_LABELS_MAX = 50 };
+enum {
+    SCANNED_STEPS = 30,
+    MATCH_STEPS = 40,
+    SELECTED_LABELS_MAX = 50,
+    ORDERED_SERIES_MAX = 20 * 1000
+};
 
 struct label_query {
     struct command_context *context;
@@ -435,4 +443,47 @@ static bool read_mrange(struct label_query *query)
 void handle_ts_mrange(struct command_context *context)
 {
     run_query(context, read_mrange);
+}
+
+/* ---- Cold chunks ---- */
+
+struct cold_scan {
+    struct label_query query;
+    struct block_order order;
+    uint32_t series_left; /* This runs in the event loop. */
+};
+
+static bool want_chunks(const struct item *item, void *argument)
+{
+    struct cold_scan *scan = argument;
+    const struct label_query *query = &scan->query;
+    const struct container *container = keyspace_item_container(query->context->keyspace, item);
+    struct series series;
+    if (scan->series_left-- == 0) {
+        scan->order.request->is_partial = true;
+        return false;
+    }
+    return !cold_parts_exist(container_parts_of(container)) || !series_open(container, &series) ||
+           !label_filter_matches(query->context, &query->filter, series.labels) ||
+           series_reach_range(keyspace_item_key(item), &series, &query->range,
+                              &(struct block_visitor){block_order_add, &scan->order});
+}
+
+void command_want_labeled(const struct command_context *context, struct value_request *request)
+{
+    if (context->command->handler != handle_ts_mrange || !keyspace_has_stubs(context->keyspace)) {
+        return;
+    }
+    struct buf errors = {0};
+    struct command_context quiet = *context;
+    quiet.reply = &(struct reply){.out = &errors, .protocol = REPLY_RESP2};
+    quiet.meter = NULL;
+    struct cold_scan scan = {{.context = &quiet}, {.request = request}, ORDERED_SERIES_MAX};
+    if (read_mrange(&scan.query)) {
+        keyspace_for_each_labeled(context->keyspace, context->database, want_chunks, &scan);
+        block_order_flush(&scan.order);
+    }
+    label_filter_deinit(&scan.query.filter);
+    buf_deinit(&scan.query.selected);
+    buf_deinit(&errors);
 }
