@@ -115,12 +115,10 @@ def test_backups_and_the_archive_have_the_whole_series(new_cluster, build, tmp_p
     cluster = new_cluster(1, options)
     filled(cluster, count)
     with Archive(build, tmp_path) as archive, cluster.client() as client:
-        archiver = archive.follow(cluster)
-        eventually("the archive begins", lambda: "set of snapshots is complete" in archiver.log())
+        archive.follow(cluster).wait_for_set()
         client.ask("TS.DEL", KEY, 0, at(STEP) - 1)
         add(client, count, count + STEP)
-        client.ask("SET", "last", "marker")
-        eventually("the archive has the marker", lambda: "marker" in archive.run("log", archive.location, "--key", "last"))
+        archive.catch_up(cluster)
         done = cluster.control("backup", tmp_path / "backup")
         assert done.returncode == 0, done.stderr
         for source in archive.location, tmp_path / "backup":
