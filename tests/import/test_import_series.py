@@ -163,6 +163,21 @@ def test_a_large_series_arrives_with_its_rule_and_long_labels_are_named(rig):
     assert info(rig, "{k}")["totalSamples"] == 100_001 and samples_of(rig, "{k}sum") == [(0, 100_000)]
 
 
+def test_a_large_series_without_rules_arrives_in_parts_with_its_options(rig):
+    rig("TS.CREATE", "k", "ENCODING", "UNCOMPRESSED", "DUPLICATE_POLICY", "LAST", "LABELS", "a", "b")
+    values = [1 / 3, -0.0, "nan", 1e300, 7]
+    rig("TS.MADD", *(word for time in range(80_000) for word in ("k", time, values[time % 5])))
+    rig("TS.ALTER", "k", "RETENTION", 79_000, "IGNORE", 5, 1e301)
+    wanted = rig("DUMP", "k")
+    assert rig.cluster.control("export", rig.directory / "dump.rdb").returncode == 0
+    rig.empty()
+    rig("CONFIG", "SET", "command-max-steps", 3_200_000)
+    rig.run("import dump.rdb")
+    assert rig.keys() == "k" and rig("DUMP", "k") == wanted
+    assert any(int(node.info("commandstats").get("cmdstat_ts.madd", "calls=0").split(",")[0][6:]) > 100
+               for node in rig.cluster.nodes), "it came in parts"
+
+
 def test_an_export_keeps_rules_and_open_buckets(rig):
     names = link(rig, "{a}", AGGREGATORS) + link(rig, "{b}", ["twa", "min"]) + link(rig, "{c}", ["twa"])
     rig("TS.MADD", *(word for time in range(0, 4500, 3) for word in ("{a}", time, time / 7)))

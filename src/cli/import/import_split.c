@@ -5,6 +5,7 @@
 #include "base/min_max.h"
 #include "base/utf8.h"
 #include "cli/import/import_load.h"
+#include "cli/import/import_series.h"
 #include "command/sketch/bloom.h"
 #include "command/sketch/cuckoo.h"
 #include "kv/json/json_print.h"
@@ -226,7 +227,7 @@ static bool split_payload(const struct import_splitter *splitter,
 bool import_split_gathers_payload(const struct import_rdb_item *item)
 {
     return item->module != NULL && item->module->type != VALUE_TYPE_JSON &&
-           !is_filter(item->module->type);
+           !is_filter(item->module->type) && !import_series_can_split(item->module);
 }
 
 bool import_split_is_possible(const struct import_rdb_item *item, uint64_t bulk_max)
@@ -237,7 +238,7 @@ bool import_split_is_possible(const struct import_rdb_item *item, uint64_t bulk_
         buf_deinit(&scratch);
         return is_possible;
     }
-    return is_filter(item->module->type) ||
+    return !import_split_gathers_payload(item) ||
            import_payload_size(item) <= min_u64(bulk_max, SCRIPT_PAYLOAD_BYTES_MAX);
 }
 
@@ -245,6 +246,9 @@ bool import_split(const struct import_splitter *splitter, const struct import_rd
 {
     if (item->module->type == VALUE_TYPE_JSON) {
         return split_document(splitter, item->module);
+    }
+    if (import_series_can_split(item->module)) {
+        return import_series_split(splitter, item->module);
     }
     return is_filter(item->module->type) ? split_filter(splitter, item->module)
                                          : split_payload(splitter, item);

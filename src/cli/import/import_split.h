@@ -1,7 +1,8 @@
-/* import_split.h -- the commands that build a large JSON document, filter or sketch in parts.
+/* import_split.h -- the commands that build a large JSON document, sketch or series in parts.
  *
- * A document is built by paths, and a filter by LOADCHUNK. No command loads a part of the other
- * types, so their payload is gathered in a string, from which the caller restores them.
+ * A document is built by paths, a filter by LOADCHUNK, and most series by TS.MADD. No command loads
+ * a part of other values, so their payload is gathered in a string, from which the caller restores
+ * them.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_SPLIT_H
 #define QUORUM_CLI_IMPORT_IMPORT_SPLIT_H

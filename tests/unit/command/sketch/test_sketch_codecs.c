@@ -262,9 +262,8 @@ UNIT_TEST(sketch_codecs, a_series_has_ordered_samples_that_its_chunks_contain)
         "v8 s i0 i4096 i1 i0 d0 i0 i1 i0 i0 d0 i0 i0 i1 i0 i2 i32 z31",
         "v8 s i0 i4096 i1 i0 d0 i0 i1 i0 i0 d0 i0 i0 i1 i0 i2 i32 z32",
     };
-    EACH_ROW(fields, damaged)
-    {
-        EXPECT_TEXT(load_series(*fields), "a chunk is damaged...");
+    for (size_t i = 0; i < sizeof(damaged) / sizeof(damaged[0]); i++) {
+        EXPECT_TEXT(load_series(damaged[i]), "a chunk is damaged...");
     }
     EXPECT_TEXT(load_series(SERIES "i0 i0 i99999999999"), "a field is...");
 }

@@ -75,6 +75,9 @@ static uint64_t expected_memory(const struct plain *plain, const struct containe
     for (uint32_t i = 0; i < BLOCKS; i++) {
         bytes += cell_size(plain->sizes[i]);
     }
+    if (blocks->tree.bits == 3) { /* a short node */
+        return bytes + 8 * sizeof(struct block_entry);
+    }
     for (uint32_t bits = 0; (blocks_end(container) - 1) >> bits > 0;) {
         bits += BLOCK_TREE_NODE_BITS;
         uint32_t prefix = UINT32_MAX;
