@@ -7,6 +7,7 @@
 #include "base/pause.h"
 #include "command/module_types.h"
 #include "command/series/rule.h"
+#include "command/series/series_reach.h"
 
 /* The first versions that have certain fields. */
 enum {
@@ -560,6 +561,7 @@ static const struct module series_module = {"timeseries", 80600, .position = 3,
 const struct module_type series_module_type = {
     .module = &series_module,
     .codec = {.write_key = write_series, .price_writing = price_writing, .read = read_series},
+    .visit_blocks = series_reach,
     .category = "timeseries",
     .group = "timeseries",
     .heading = "Time series",
