@@ -50,6 +50,7 @@ enum command_class {
 struct acl_user;
 struct acl_users;
 struct command_events;
+struct link_piece;
 struct meter;
 struct script_clock;
 struct script_engine;
@@ -107,7 +108,9 @@ struct command_context {
     bool was_undone;     /* set by a script whose writes were taken back */
     bool locks_all_shards; /* it is part of a transaction that has locked all keys of a cluster */
     bool wants_part;       /* its origin merges what the shards have found: search/search_node.h */
-    int64_t now_ms;        /* the log's clock: times to live count from it; equals keyspace_clock */
+    uint32_t bulk_bytes_max; /* proto-max-bulk-len: no string may become longer (command_size.h).
+                                Applying uses LIMIT_BULK_BYTES, the same on every node. */
+    int64_t now_ms;      /* the log's clock: times to live count from it; equals keyspace_clock */
     int64_t estimate_ms; /* where that clock probably is by now (>= now_ms): only for when a key was
                             last used; equals now_ms when applying */
     int64_t told_ms;     /* the same as this node's clients see it: only for what TTL and PTTL
@@ -133,8 +136,7 @@ struct command_context {
     const void *client; /* whose command it is; NULL: of no client of this node */
     const struct command_context *running; /* for FUNCTION STATS: FCALL that is at rest, or NULL */
     uint64_t running_ms;                   /* since when */
-    uint32_t bulk_bytes_max; /* proto-max-bulk-len: no string may become longer (command_size.h).
-                                Applying uses LIMIT_BULK_BYTES, the same on every node. */
+    struct link_piece *link_piece; /* series/series_links.h; NULL: the keyspace has the partners */
 };
 
 /* Every command zeroes several contexts, and the compiler calls memset for a larger one. */

@@ -114,6 +114,10 @@ enum needs {
 #define TRAIT_CHANGES_GROUPS (UINT64_C(1) << 15)
 /* It gives pending entries to another consumer. */
 #define TRAIT_CLAIMS (UINT64_C(1) << 16)
+/* It may use the keys that the values at its keys are linked to (command_links.h). */
+#define TRAIT_FOLLOWS_LINKS (UINT64_C(1) << 60)
+/* It may store a value that is linked to other keys. */
+#define TRAIT_MAKES_LINKS (UINT64_C(1) << 61)
 
 /* ---- Replies ---- */
 

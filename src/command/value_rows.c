@@ -5,6 +5,7 @@
 #include "command/module_types.h"
 #include "command/rdb/dump_internal.h"
 #include "command/rdb/effects_internal.h"
+#include "command/series/series_links.h"
 #include "command/transfer/apply_operations.h"
 #include "command/transfer/large_value.h"
 #include "kv/stream/stream_group.h"
@@ -126,8 +127,9 @@ const struct value_operations value_operations_rows[VALUE_TYPE_COUNT] = {
                                 .large_encoding = VALUE_ENCODING_SKIPLIST,
                                 .element_work = 4,
                                 .apply_operation = apply_member_operation},
-    [VALUE_TYPE_SERIES] = {IN_BLOCKS, .level = LEVEL_TIME_SERIES,
-                           .module_type = &series_module_type, .codec_steps = 4},
+    [VALUE_TYPE_SERIES] = {IN_BLOCKS, .level = LEVEL_TIME_SERIES, .may_rename = series_may_rename,
+                           .drop_links = series_drop_links, .module_type = &series_module_type,
+                           .codec_steps = 4},
 };
 
 bool value_fits_level(const struct container *container, uint32_t level)

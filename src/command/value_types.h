@@ -9,6 +9,7 @@
 #include "base/rdb.h"
 #include "kv/container.h"
 
+struct command_context;
 struct effects;
 struct large_operations;
 struct module_type;
@@ -40,6 +41,13 @@ struct value_operations {
     void (*put_effect)(struct effects *effects, const struct element_change *change);
     /* Follows the last element of a change that leaves the key in place. May be NULL. */
     void (*end_effects)(struct effects *effects, const struct mutation *mutation);
+
+    /* ---- Links to other keys (command_links.h). NULL: the type has none. ---- */
+
+    /* Whether a key may get another name or database. False: the reply has the error. */
+    bool (*may_rename)(struct command_context *context, struct slice key);
+    /* Removes the links from a value that has just been renamed or copied to this key. */
+    void (*drop_links)(struct command_context *context, uint32_t database, struct slice key);
 
     /* ---- Moves and lending (transfer/transfer.h) ---- */
 

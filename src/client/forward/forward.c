@@ -10,6 +10,7 @@
 #include "client/scripting/script_debug.h"
 #include "client/shard/met_locks.h"
 #include "client/transaction.h"
+#include "command/command_links.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
 #include "command/search/search_node.h"
@@ -44,10 +45,11 @@ static bool reads_locally(const struct session *session, const struct command *c
     const struct command_context context = {.keyspace =
                                                 replica_keyspace(session->executor->replica),
                                             .command = command,
+                                            .database = session->database,
                                             .arguments = arguments,
                                             .arguments_count = arguments_count};
     uint32_t slot;
-    return !command_slots_find_unserved(&context, &slot);
+    return !command_slots_find_unserved(&context, &slot) && !command_meets_links(&context);
 }
 
 struct command_context forward_describe_cursor(const struct session *session,

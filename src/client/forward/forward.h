@@ -141,6 +141,7 @@ struct forwarding {
     struct buf kills; /* the killed scripts of the items: run_kill.c */
     struct search_memo searches;
     uint64_t progress_ms;       /* when a command last succeeded */
+    uint64_t links_until_ms;    /* until then, its commands are expected to follow links */
     uint64_t written_ms;        /* when a write was last answered */
     struct wait_entry awaiting; /* forward_await */
     struct heap_node delay;     /* among those that are delayed, by time */

@@ -72,7 +72,8 @@ static bool is_particular(const struct joint *joint, const struct call_answer *a
         return joint->queues || (answer->met & CALL_MET_OLD) != 0;
     }
     return answer->outcome == CALL_REFUSED || answer->outcome == CALL_MOVED ||
-           answer->outcome == CALL_FROZEN || answer->is_over_budget;
+           answer->outcome == CALL_FROZEN || answer->is_over_budget ||
+           answer->met == CALL_MET_LINKS;
 }
 
 static void fail(struct joint *joint, const struct call_answer *answer, uint32_t shard)

@@ -7,6 +7,7 @@
 #include "client/forward/forward_internal.h"
 #include "client/pubsub/tracking.h"
 #include "client/scripting/trace.h"
+#include "command/command_links.h"
 #include "command/command_slots.h"
 #include "replica/shard/shard_events.h"
 #include "replica/shard/shards.h"
@@ -126,6 +127,8 @@ static void gather_keys(struct forwarder *forwarder, const struct command *comma
         bytes_put_slice(&forwarder->read_keys, key);
     }
     /* Only SORT's shard knows which keys its patterns name, so its reply must not be cached. */
+    /* The same holds for the partners of a time series. */
+    forwarder->has_read_patterns |= command_may_use_links(command, arguments, arguments_count);
     bool is_sort = command_has(command, TRAIT_USES_OTHER_KEYS);
     for (uint32_t i = 2; is_sort && i < arguments_count; i++) {
         forwarder->has_read_patterns |=

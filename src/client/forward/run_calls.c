@@ -47,7 +47,8 @@ struct call run_first_call(const struct run *run, const struct share *share, enu
      * (replica/settings/access.h). */
     bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
     call.definitions = needs_current ? run->definitions.version + 1 : 0;
-    call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
+    call.command_flags =
+        share->command_flags & (CALL_ASSUMES_NO_LINKS | (run->is_read ? 0 : admitted));
     /* Shared locks reserve no memory at their grant, so even a single write must be small if it
      * could run without them. */
     const bool must_be_small =
@@ -168,8 +169,9 @@ void run_lock(struct run *run, struct share *share)
     if (share == run_number_share(run) && (run_is_lent(run) || run->number_position != 0)) {
         run_add_number(run, &call);
     }
-    if ((share->can_amplify || cold_limit_maxdata(run->replica) != 0) && !run->is_read &&
-        !run_is_lent(run) && !run_is_sweep(run)) {
+    const bool checks_links = (share->command_flags & CALL_ASSUMES_NO_LINKS) != 0;
+    if ((share->can_amplify || checks_links || cold_limit_maxdata(run->replica) != 0) &&
+        !run->is_read && !run_is_lent(run) && !run_is_sweep(run)) {
         /* The shares of a command such as LMOVE are not known before its keys are locked. */
         call.effects = buf_size(&share->commands) == 0 && !run->is_exec && !run->is_pipeline
                            ? forward_item_command(run->session->forwarding, 0)

@@ -11,6 +11,7 @@
 #include "client/forward/run_lend.h"
 #include "client/forward/run_pop.h"
 #include "command/acl/acl_user.h"
+#include "command/command_links.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
 #include "command/command_values.h"
@@ -43,12 +44,13 @@ static uint32_t survey_keys(const struct run *run, struct item_survey *survey,
                             const struct command_arguments *arguments)
 {
     const struct forward_tries *tries = &run->session->forwarding->tries;
-    const bool is_wide = command_uses_other_keys(command);
+    const bool is_wide = run_uses_other_keys(run, command, arguments);
+    const bool claims_slots = command_uses_other_keys(command);
     struct command_slots walk;
     uint32_t place = PLACE_ANY;
     command_slots_begin(&walk, command, arguments->slices, arguments->count);
     for (struct slice key; command_slots_next(&walk, &key);) {
-        const uint32_t claim = is_wide ? claim_of_slot(hash_slot(key)) : claim_of_key(key);
+        const uint32_t claim = claims_slots ? claim_of_slot(hash_slot(key)) : claim_of_key(key);
         const uint32_t shard = calls_find_owner(run->replica, claim_slot(claim));
         bytes_put_u32(&run->session->executor->forwarder->claims, claim);
         survey->item.shard = survey->place == PLACE_ANY ? (uint8_t)shard : survey->item.shard;
@@ -58,11 +60,14 @@ static uint32_t survey_keys(const struct run *run, struct item_survey *survey,
         place = run_join_places(place, shard);
     }
     survey->item.has_script |= is_wide;
+    survey->item.may_meet_links |=
+        command_has(command, TRAIT_FOLLOWS_LINKS | TRAIT_MAKES_LINKS) &&
+        command_may_use_links(command, arguments->slices, arguments->count);
     survey->item.needs_own_commit |= is_wide || command_names_index_and_keys(command);
     survey->item.is_lendable &=
         place != PLACE_ANY || is_wide ||
         (command_has(command, TRAIT_PUBLISHES) && command_has(command, TRAIT_BROADCAST));
-    survey->needs_lending |= place == PLACE_SEVERAL && command->across != ACROSS_SPLIT;
+    survey->needs_lending |= place == PLACE_SEVERAL && (command->across != ACROSS_SPLIT || is_wide);
     return place;
 }
 
@@ -98,7 +103,8 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
             continue;
         }
         (void)survey_keys(run, survey, part, &executor->forwarder->parts);
-        survey->item.is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
+        survey->item.is_read &= part->class == COMMAND_CLASS_READ &&
+                                !run_uses_other_keys(run, part, &executor->forwarder->parts);
         may_amplify |= command_may_amplify(part);
     }
     if (is_whole && survey->place != PLACE_SEVERAL) {

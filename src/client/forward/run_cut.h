@@ -18,6 +18,7 @@ struct cut_item {
     uint8_t shard; /* of its first key */
     bool is_read;
     bool is_spread;
+    bool may_meet_links;
     bool has_script; /* or SORT, which may use keys that they do not name */
     bool is_lendable;
     bool can_run_unlent; /* Its shards can run it themselves, without lent values. */

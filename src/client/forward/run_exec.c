@@ -85,11 +85,11 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         run->claims_all |= run_concerns_all_shards(run, part, arguments);
         run->planning.walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->definitions.are_changed |= run_is_definition_part(run, part);
-        run->planning.has_scripts |= command_uses_other_keys(part);
-        run->planning.needs_user |= part->across == ACROSS_FIRST_SHARD ||
-                                    command_uses_other_keys(part) ||
-                                    run_is_definition_part(run, part);
-        run->is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
+        const bool is_wide = run_uses_other_keys(run, part, arguments);
+        run->planning.has_scripts |= is_wide;
+        run->planning.needs_user |=
+            part->across == ACROSS_FIRST_SHARD || is_wide || run_is_definition_part(run, part);
+        run->is_read &= part->class == COMMAND_CLASS_READ && !is_wide;
         if (run->definitions.are_changed && is_allowed(run, part, arguments, &denial)) {
             survey.uses_new_definitions |=
                 (place != SHARD_FIRST ||

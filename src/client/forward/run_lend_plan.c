@@ -116,6 +116,12 @@ struct share *run_lend_key(struct run *run, const struct call_key *key)
     return share;
 }
 
+/* Whether a command works on time series, and so needs only the heads of large ones. */
+static bool runs_in_steps(const struct command *command)
+{
+    return command_has(command, TRAIT_FOLLOWS_LINKS) && !command_has(command, TRAIT_MOVES_KEYS);
+}
+
 void run_lend_plan(struct run *run, const struct command *command,
                    const struct command_arguments *arguments)
 {
@@ -128,7 +134,8 @@ void run_lend_plan(struct run *run, const struct command *command,
         flags |= COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
     }
     run->planning.has_scripts |= command_uses_other_keys(command);
-    run->lent.command_flags |= command_uses_other_keys(command) ? flags : 0;
+    run->lent.command_flags |=
+        command_uses_other_keys(command) || runs_in_steps(command) ? flags : 0;
     run_tries(run)->may_replace |= command_replaces_database(command);
     buf_clear(keys);
     lend_list_keys(&given, keys);
@@ -220,8 +227,9 @@ void run_lend_widen(struct run *run)
         }
     }
     add_reach(run);
+    const struct command *first = forward_item_at(forwarding, 0)->command;
     const bool wants_values =
-        needs_all && !command_has(forward_item_at(forwarding, 0)->command, TRAIT_DIVISIBLE);
+        needs_all && !command_has(first, TRAIT_DIVISIBLE) && !runs_in_steps(first);
     run->lent.call_flags = CALL_LENDS_KEYS | (run->has_rounds ? CALL_LENDS_STUBS : 0) |
                            (run->has_rounds && !wants_values ? CALL_LENDS_SMALL : 0) |
                            (run->has_rounds && !tries->may_replace ? CALL_SPARES_MOVES : 0);

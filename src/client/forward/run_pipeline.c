@@ -87,6 +87,7 @@ static void choose_form(struct run *run, const struct cut *cut)
         run->is_read &= item->is_read;
         has_spanning |= item->kind == ITEM_LENT;
         run->needs_own_home |= item->needs_own_commit;
+        run->planning.may_meet_links |= item->may_meet_links;
     }
     if (cut->is_lent) {
         run_lend_begin(run);

@@ -1,6 +1,7 @@
 /* run_place.c -- where a command runs, and in which form. */
 #include "client/forward/forward_internal.h"
 
+#include "command/command_links.h"
 #include "command/command_slots.h"
 #include "command/command_values.h"
 #include "command/meter.h"
@@ -88,6 +89,14 @@ uint32_t run_default_shard(const struct run *run, const struct forward_item *ite
                : state->number;
 }
 
+bool run_uses_other_keys(const struct run *run, const struct command *command,
+                         const struct command_arguments *arguments)
+{
+    return command_uses_other_keys(command) ||
+           (run->planning.follows_links &&
+            command_may_use_links(command, arguments->slices, arguments->count));
+}
+
 void run_claim_keys(struct run *run, struct share *share, const struct command *command,
                     const struct command_arguments *arguments)
 {
@@ -102,9 +111,11 @@ void run_claim_keys(struct run *run, struct share *share, const struct command *
                          &(struct call_key){.database = arguments->database, .name = key});
         }
     }
+    run->planning.may_meet_links |=
+        command_may_use_links(command, arguments->slices, arguments->count);
     share->can_amplify |= command_may_amplify(command);
     share->flags |= command_needs_conditions(command) ? CALL_HAS_SCRIPT : 0;
-    if (is_wide && (run->is_pipeline || run->expects_rounds)) {
+    if (run_uses_other_keys(run, command, arguments) && (run->is_pipeline || run->expects_rounds)) {
         share->flags |= run_locks_own_shard(run) ? CALL_CLAIMS_ALL : CALL_MAY_ESCAPE;
     }
 }

@@ -41,10 +41,11 @@ static void plan_command(struct run *run, const struct command *command,
     run->planning.walks_keys = command->across == ACROSS_ALL_SHARDS && run_is_confined(run);
     run->planning.needs_user = command->id == COMMAND_CLIENT_SESSION;
     run_choose_form(run, command->across != ACROSS_ALL_SHARDS);
-    if (command->across == ACROSS_ALL_SHARDS || command->across == ACROSS_SPLIT) {
+    const bool is_wide = run_uses_other_keys(run, command, arguments);
+    if (command->across == ACROSS_ALL_SHARDS || (command->across == ACROSS_SPLIT && !is_wide)) {
         run->is_unmetered = !run->is_read;
         run_split(run, command, arguments);
-    } else if (command->across == ACROSS_LEND || across_is_sequential(&given)) {
+    } else if (is_wide || command->across == ACROSS_LEND || across_is_sequential(&given)) {
         run_lend_begin(run);
         run_lend_plan(run, command, arguments);
         run_lend_widen(run);
@@ -130,12 +131,30 @@ static void note_levels(struct run *run)
     run->expects_rounds = run->has_rounds || !shard_identity_any_below_level_5(run->replica);
 }
 
+/* See command/command_links.h. Commands that have reached their only shard unchanged can escape
+ * from it. Pieces cannot, and do not name the user whose permissions a destination needs. */
+static void guard_against_links(struct run *run)
+{
+    if (!run->planning.may_meet_links || run->planning.follows_links || run_is_lent(run) ||
+        keyspace_level(replica_keyspace(run->replica)) < LEVEL_TIME_SERIES) {
+        return;
+    }
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        share->flags |= run->form == RUN_DIRECT && !run->checks_users ? CALL_MAY_ESCAPE : 0;
+        share->command_flags |= (share->flags & CALL_MAY_ESCAPE) == 0 ? CALL_ASSUMES_NO_LINKS : 0;
+    }
+}
+
 void run_plan(struct run *run)
 {
     if (run_define_by_message(run)) {
         return;
     }
     note_levels(run);
+    run->planning.follows_links =
+        forward_item_at(run->session->forwarding, 0)->has_escaped ||
+        replica_now_ms(run->replica) < run->session->forwarding->links_until_ms;
     const enum pop_plan plan = forward_item_at(run->session->forwarding, 0)->waiter.may_block
                                    ? run_pop_choose(run->session)
                                    : POP_ALONE;
@@ -144,6 +163,7 @@ void run_plan(struct run *run)
         plan_alone(run);
         run_catalog_review(run);
     }
+    guard_against_links(run);
     if (run->form == RUN_DIRECT && run->items_count == 1 && run->shares_count == 1 &&
         forward_item_at(run->session->forwarding, 0)->command->across == ACROSS_POP &&
         shards_level(run->replica, run->shares[0]->shard) >= LEVEL_POP_LOCKS) {

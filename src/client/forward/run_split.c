@@ -87,6 +87,7 @@ static void split_by_keys(struct run *run, const struct command_context *given,
 {
     const struct command *command = given->command;
     run_add_step(run, command->merge)->number = layout->quota;
+    run->planning.may_meet_links |= command_has(command, TRAIT_FOLLOWS_LINKS);
     struct slice *words = run_words(run, arguments->count);
     struct share *share = NULL;
     for (uint32_t from = 0, to = 0; to <= layout->count; to++) {

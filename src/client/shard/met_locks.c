@@ -6,6 +6,7 @@
 #include "client/executor_internal.h"
 #include "client/numbering.h"
 #include "client/transaction.h"
+#include "command/command_links.h"
 #include "command/command_slots.h"
 #include "command/search/ft_define.h"
 #include "replica/apply/watches.h"
@@ -78,7 +79,9 @@ static void note_transaction(struct search *search, struct slice watches, struct
         ASSERT(result == RESULT_OK);
         const struct command *command = command_lookup_words(part.slices, part.count);
         note_command(search, command, part.slices, part.count);
-        if (command_uses_other_keys(command)) { /* if it met a lock, the other parts would stay */
+        /* If such a command met a lock, the other parts would stay. */
+        if (command_uses_other_keys(command) ||
+            command_may_use_links(command, part.slices, part.count)) {
             note_any_key(search);
         }
     }

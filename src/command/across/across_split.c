@@ -77,7 +77,7 @@ bool across_find_layout(const struct command_context *given, struct across_layou
     if (command->merge == MERGE_STREAMS || command->across == ACROSS_GROUP_READ) {
         return find_streams(&context, out);
     }
-    *out = (struct across_layout){.step = command->key_step == 2 ? 2 : 1};
+    *out = (struct across_layout){.step = command->key_step > 1 ? (uint32_t)command->key_step : 1};
     struct command_keys keys;
     command_keys_begin_exact(&keys, command, given->arguments, given->arguments_count);
     for (struct command_key key; command_keys_next(&keys, &key); out->count++) {
@@ -85,6 +85,10 @@ bool across_find_layout(const struct command_context *given, struct across_layou
     }
     if (command->across == ACROSS_POP && out->first + out->count == given->arguments_count) {
         reply_error(given->reply, "ERR syntax error"); /* a piece would get another error */
+        return false;
+    }
+    if (out->step == 3 && given->arguments_count % 3 != 1) {
+        command_refuse_count(command, given->reply);
         return false;
     }
     struct list_move move;

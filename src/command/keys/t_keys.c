@@ -7,6 +7,7 @@
 #include "command/meter.h"
 #include "command/search/catalog.h"
 #include "command/transfer/import_mark.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 
@@ -63,14 +64,32 @@ static bool find_source(struct command_context *context)
     return true;
 }
 
+/* Whether the existing first key may get another name or database. False after an error. */
+static bool may_rename(struct command_context *context)
+{
+    const struct slice key = context->arguments[1];
+    const struct value_operations *operations = value_operations_of(
+        keyspace_item_type(keyspace_peek(context->keyspace, context->database, key)));
+    return operations->may_rename == NULL || operations->may_rename(context, key);
+}
+
+static void drop_links(struct command_context *context, enum value_type type, uint32_t database,
+                       struct slice key)
+{
+    if (value_operations_of(type)->drop_links != NULL) {
+        value_operations_of(type)->drop_links(context, database, key);
+    }
+}
+
 static void rename_key(struct command_context *context)
 {
-    const struct item *source =
-        keyspace_peek(context->keyspace, context->database, context->arguments[1]);
-    const struct overwrite overwrite = command_find_overwrite(
-        context, context->database, context->arguments[2], keyspace_item_type(source));
+    const enum value_type type = keyspace_item_type(
+        keyspace_peek(context->keyspace, context->database, context->arguments[1]));
+    const struct overwrite overwrite =
+        command_find_overwrite(context, context->database, context->arguments[2], type);
     keyspace_move(context->keyspace, context->database, context->arguments[1], context->database,
                   context->arguments[2]);
+    drop_links(context, type, context->database, context->arguments[2]);
     command_notify(context, NOTIFY_GENERIC, "rename_from", context->arguments[1]);
     command_notify(context, NOTIFY_GENERIC, "rename_to", context->arguments[2]);
     command_notify_overwrite(context, &overwrite);
@@ -83,6 +102,9 @@ void handle_rename(struct command_context *context)
         return;
     }
     if (!slice_equals(context->arguments[1], context->arguments[2])) {
+        if (!may_rename(context)) {
+            return;
+        }
         (void)command_find(context, 2);
         rename_key(context);
     }
@@ -96,6 +118,9 @@ void handle_renamenx(struct command_context *context)
     }
     bool is_taken = command_find(context, 2) != NULL;
     if (!is_taken) {
+        if (!may_rename(context)) {
+            return;
+        }
         rename_key(context);
     }
     reply_integer(context->reply, is_taken ? 0 : 1);
@@ -122,7 +147,12 @@ void handle_move(struct command_context *context)
         reply_integer(context->reply, 0);
         return;
     }
+    if (!may_rename(context)) {
+        return;
+    }
     keyspace_move(context->keyspace, context->database, key, target, key);
+    drop_links(context, keyspace_item_type(keyspace_peek(context->keyspace, target, key)), target,
+               key);
     command_notify(context, NOTIFY_GENERIC, "move_from", key);
     command_notify_in(context, NOTIFY_GENERIC, "move_to", target, key);
     command_signal_ready_in(context, target, key);
@@ -166,6 +196,7 @@ void handle_copy(struct command_context *context)
     }
     const struct overwrite overwrite = command_find_overwrite(context, target, to, type);
     keyspace_copy(context->keyspace, context->database, from, target, to);
+    drop_links(context, type, target, to);
     command_notify_in(context, NOTIFY_GENERIC, "copy_to", target, to);
     command_notify_overwrite(context, &overwrite);
     command_signal_ready_in(context, target, to);

@@ -1,28 +1,70 @@
 /* series_links.c -- see series_links.h. */
 #include "command/series/series_links.h"
 
+#include "base/hash_slot.h"
+#include "command/acl/acl_user.h"
 #include "command/command_events.h"
 #include "command/series/series_support.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 
-/* LINK_LIVE only says that the partner is a series. */
+/* ---- Finding partners ---- */
+
+struct supplied {
+    uint8_t flags;
+    struct slice head; /* empty: the key has no series */
+};
+
+static struct supplied find_supplied(const struct link_piece *piece, struct slice name)
+{
+    for (struct bytes_reader rest = bytes_reader_of(piece->partners);
+         bytes_left(&rest) > 0 && !rest.bad;) {
+        const bool is_wanted = slice_equals(bytes_get_slice(&rest), name);
+        struct supplied supplied = {.flags = bytes_get_u8(&rest)};
+        supplied.head = bytes_get_slice(&rest);
+        if (is_wanted) {
+            return supplied;
+        }
+    }
+    return (struct supplied){0};
+}
+
+static void refuse_unserved(struct command_context *context, struct slice name)
+{
+    if ((context->may_escape && context->is_forwarded) ||
+        keyspace_serves_slot(context->keyspace, hash_slot(name))) {
+        context->has_escaped = true;
+        reply_error(context->reply, SERIES_PARTNER_IS_HELD);
+    } else {
+        reply_error(context->reply,
+                    "ERR TSDB: the other series of a compaction rule is on another shard. Give "
+                    "both keys one hash tag, such as {sensor1}, or send a command that names the "
+                    "key from a client that is not in cluster mode");
+    }
+}
+
+/* LINK_LIVE only says that the partner is a series. The result may have only its head. */
 static enum link find_partner(struct command_context *context, struct slice key, struct slice name,
                               struct series *out)
 {
+    command_charge(context, meter_lookup_steps(name));
+    if (slice_equals(key, name)) {
+        return LINK_STALE;
+    }
+    if (context->link_piece != NULL) {
+        return series_open_head(find_supplied(context->link_piece, name).head, out) ? LINK_LIVE
+                                                                                    : LINK_STALE;
+    }
     if (!keyspace_serves(context->keyspace, name)) {
-        context->has_escaped = true;
-        reply_error(context->reply, "TRYAGAIN the other series of a compaction rule is locked, or "
-                                    "on another shard. Nothing was changed");
+        refuse_unserved(context, name);
         return LINK_FAILED;
     }
-    command_charge(context, meter_lookup_steps(name));
-    const struct item *item = keyspace_peek(context->keyspace, context->database, name);
-    return item != NULL && keyspace_item_type(item) == VALUE_TYPE_SERIES &&
-                   !slice_equals(key, name) &&
-                   series_open(keyspace_item_container(context->keyspace, item), out)
-               ? LINK_LIVE
-               : LINK_STALE;
+    /* A reply depends on the partner, so client tracking has to hear of that lookup. */
+    const struct item *item =
+        context->command->class == COMMAND_CLASS_READ
+            ? keyspace_lookup_read(context->keyspace, context->database, name, KEYSPACE_UNTOUCHED)
+            : keyspace_peek(context->keyspace, context->database, name);
+    return series_open_item(context->keyspace, item, out) ? LINK_LIVE : LINK_STALE;
 }
 
 enum link series_link_to(struct command_context *context, struct slice key,
@@ -75,28 +117,162 @@ bool series_find_latest(struct command_context *context, struct slice key,
     return link != LINK_FAILED;
 }
 
-void series_compact(struct command_context *context, struct slice destination,
-                    const struct compactions *compactions)
+bool series_may_write(const struct command_context *context, struct slice destination)
 {
+    if (context->link_piece != NULL) {
+        return (find_supplied(context->link_piece, destination).flags & PARTNER_IS_FORBIDDEN) == 0;
+    }
+    const struct slice words[] = {context->arguments[0], destination, SLICE_LITERAL("0"),
+                                  SLICE_LITERAL("0")};
+    struct acl_denial denial;
+    return acl_context_allows(context, context->command, words, 4, &denial);
+}
+
+bool series_open_rule_end(struct command_context *context, uint32_t argument, struct series *out)
+{
+    if (context->link_piece == NULL) {
+        return series_of_item(context, command_find(context, argument), out);
+    }
+    const struct supplied end = find_supplied(context->link_piece, context->arguments[argument]);
+    if ((end.flags & PARTNER_HAS_OTHER_TYPE) != 0) {
+        command_refuse_type(context);
+        return false;
+    }
+    return series_open_head(end.head, out) || series_of_item(context, NULL, out);
+}
+
+/* ---- RENAME, MOVE and COPY ---- */
+
+static bool peek_series(const struct command_context *context, uint32_t database, struct slice key,
+                        struct series *out)
+{
+    return series_open_item(context->keyspace, keyspace_peek(context->keyspace, database, key),
+                            out);
+}
+
+bool series_may_rename(struct command_context *context, struct slice key)
+{
+    struct series series;
+    struct buf rules = {0};
+    const bool may =
+        !peek_series(context, context->database, key, &series) ||
+        (series_drop_stale_links(context, key, &series, &rules) &&
+         series_require(context, !series.has_source && series.rules.size == 0,
+                        "a series with a compaction rule cannot be renamed or moved, because the "
+                        "other series names it. Remove the rule with TS.DELETERULE first"));
+    buf_deinit(&rules);
+    return may;
+}
+
+void series_drop_links(struct command_context *context, uint32_t database, struct slice key)
+{
+    struct series series;
+    if (!peek_series(context, database, key, &series) ||
+        (!series.has_source && series.rules.size == 0)) {
+        return;
+    }
+    struct buf head = {0};
     struct keyspace_change change;
-    struct container *container = keyspace_change_begin(
-        &change, context->keyspace, context->database, destination, VALUE_TYPE_SERIES);
+    series.has_source = false;
+    series.rules.size = 0;
+    series_encode_head(&series, &head);
+    series_store_head(
+        keyspace_change_begin(&change, context->keyspace, database, key, VALUE_TYPE_SERIES),
+        buf_slice(&head));
+    (void)keyspace_change_end(&change);
+    buf_deinit(&head);
+}
+
+/* ---- Changes of other series ----
+ *
+ * A change is a slice with the name of its event, a slice with a new head or nothing, and edits.
+ */
+
+enum { EDIT_BYTES = 25 };
+
+static void put_change(struct buf *changes, struct slice key, const char *event, struct slice head,
+                       const struct compactions *compactions)
+{
+    struct buf change = {0};
+    bytes_put_slice(&change, slice_of_string(event));
+    bytes_put_slice(&change, head);
     for (uint32_t i = 0; i < compactions->count; i++) {
         const struct series_edit *edit = &compactions->edits[i];
-        struct series series;
-        if (series_open(container, &series) &&
-            (!edit->has_value ||
-             (edit->from >= series_horizon(&series) && chunk_index_has_room(container)))) {
-            command_charge(context, series_edit_steps(&series, edit));
-            series_apply(container, edit);
+        bytes_put_u64(&change, (uint64_t)edit->from);
+        bytes_put_u64(&change, (uint64_t)edit->to);
+        bytes_put_u8(&change, edit->has_value);
+        bytes_put_u64(&change, sample_bits(edit->value));
+    }
+    bytes_put_slice(changes, key);
+    bytes_put_slice(changes, buf_slice(&change));
+    buf_deinit(&change);
+}
+
+void series_put_compactions(struct buf *changes, struct slice destination,
+                            const struct compactions *compactions)
+{
+    put_change(changes, destination, "ts.add:dest", slice_of(NULL, 0), compactions);
+}
+
+void series_put_head(struct buf *changes, struct slice key, struct slice head, const char *event)
+{
+    put_change(changes, key, event, head, &(struct compactions){0});
+}
+
+static void apply_edits(const struct command_context *context, struct container *container,
+                        struct bytes_reader *edits)
+{
+    for (struct series series;
+         bytes_left(edits) >= EDIT_BYTES && series_open(container, &series);) {
+        struct series_edit edit = {.from = (int64_t)bytes_get_u64(edits)};
+        edit.to = (int64_t)bytes_get_u64(edits);
+        edit.has_value = bytes_get_u8(edits) != 0;
+        edit.value = bytes_get_double(edits);
+        if (!edit.has_value ||
+            (edit.from >= series_horizon(&series) && chunk_index_has_room(container))) {
+            command_charge(context, series_edit_steps(&series, &edit));
+            series_apply(container, &edit);
         }
     }
-    const bool has_changed = container_as_full(container)->changes > 0;
-    if (has_changed) { /* a Redis replica runs the rule itself */
-        blocks_tell_command(container, BLOCKS_SAME_COMMAND, NULL, 0);
+}
+
+void series_apply_change(struct command_context *context, struct slice key, struct slice change)
+{
+    struct bytes_reader reader = bytes_reader_of(change);
+    const struct slice event = bytes_get_slice(&reader);
+    const struct slice head = bytes_get_slice(&reader);
+    struct series series;
+    if (reader.bad || !peek_series(context, context->database, key, &series) ||
+        (head.size > 0 && !series_open_head(head, &series))) {
+        return;
     }
-    (void)keyspace_change_end(&change);
-    if (has_changed) {
-        command_notify(context, NOTIFY_MODULE, "ts.add:dest", destination);
+    struct keyspace_change stored;
+    struct container *container = keyspace_change_begin(&stored, context->keyspace,
+                                                        context->database, key, VALUE_TYPE_SERIES);
+    if (head.size > 0) {
+        series_store_head(container, head);
+    }
+    apply_edits(context, container, &reader);
+    const bool has_changed = container_as_full(container)->changes > 0;
+    if (has_changed) { /* A Redis replica gets the command with its first key, and runs the rule. */
+        const bool is_first = slice_equals(key, context->arguments[1]) && head.size > 0;
+        blocks_tell_command(container, is_first ? context->command->name : BLOCKS_SAME_COMMAND,
+                            context->arguments + 2, is_first ? context->arguments_count - 2 : 0);
+    }
+    (void)keyspace_change_end(&stored);
+    if (has_changed && context->events != NULL) {
+        command_events_put(context->events, NOTIFY_MODULE, context->database, event, key);
+    }
+}
+
+void series_make_changes(struct command_context *context, struct slice changes)
+{
+    if (context->link_piece != NULL) {
+        buf_append_slice(&context->link_piece->changes, changes);
+        return;
+    }
+    for (struct bytes_reader rest = bytes_reader_of(changes); bytes_left(&rest) > 0;) {
+        const struct slice key = bytes_get_slice(&rest);
+        series_apply_change(context, key, bytes_get_slice(&rest));
     }
 }

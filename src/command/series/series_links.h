@@ -5,11 +5,16 @@
  *
  * Commands do not name partners, which may therefore be on other shards, or locked. Handlers reach
  * them only through this file, and look up all that they need before they change anything.
+ * command/command_links.h describes how a command gets to partners on other shards.
  */
 #ifndef QUORUM_COMMAND_SERIES_SERIES_LINKS_H
 #define QUORUM_COMMAND_SERIES_SERIES_LINKS_H
 
 #include "command/series/rule.h"
+
+#define SERIES_PARTNER_IS_HELD                                                                     \
+    "TRYAGAIN a transaction across shards holds the other series of a compaction rule. Nothing "   \
+    "was changed: try again"
 
 enum link {
     LINK_STALE,
@@ -31,8 +36,39 @@ MUST_CHECK bool series_drop_stale_links(struct command_context *context, struct 
 MUST_CHECK bool series_find_latest(struct command_context *context, struct slice key,
                                    const struct series *series, struct series_edit *out);
 
-/* Applies compactions to a destination that series_link_to has found live. */
-void series_compact(struct command_context *context, struct slice destination,
-                    const struct compactions *compactions);
+/* Whether the user may write a destination, which needs the same permission as its source. */
+bool series_may_write(const struct command_context *context, struct slice destination);
+
+/* Opens the series at an argument of TS.CREATERULE or TS.DELETERULE, perhaps only its head. False:
+ * the reply has an error. */
+MUST_CHECK bool series_open_rule_end(struct command_context *context, uint32_t argument,
+                                     struct series *out);
+
+/* For struct value_operations. */
+bool series_may_rename(struct command_context *context, struct slice key);
+void series_drop_links(struct command_context *context, uint32_t database, struct slice key);
+
+/* ---- Changes of other series ---- */
+
+/* These append to a list of changes, each of which is a slice with a key and one with the change.
+ */
+void series_put_compactions(struct buf *changes, struct slice destination,
+                            const struct compactions *compactions);
+void series_put_head(struct buf *changes, struct slice key, struct slice head, const char *event);
+
+/* Applies a list of changes, or adds it to context->link_piece if there is one. */
+void series_make_changes(struct command_context *context, struct slice changes);
+
+/* Applies one change. It does nothing unless the key has a series. */
+void series_apply_change(struct command_context *context, struct slice key, struct slice change);
+
+/* ---- Partners that the keyspace may lack ---- */
+
+struct link_piece {
+    struct slice partners; /* for each, a slice with its name, u8 PARTNER_* and a slice head */
+    struct buf changes;
+};
+
+enum { PARTNER_IS_FORBIDDEN = 1 << 0, PARTNER_HAS_OTHER_TYPE = 1 << 1 };
 
 #endif

@@ -22,13 +22,19 @@ bool series_require_count(struct command_context *context, bool condition)
     return condition;
 }
 
+bool series_open_item(struct keyspace *keyspace, const struct item *item, struct series *out)
+{
+    return item != NULL && keyspace_item_type(item) == VALUE_TYPE_SERIES &&
+           series_open(keyspace_item_container(keyspace, item), out);
+}
+
 bool series_of_item(struct command_context *context, const struct item *item, struct series *out)
 {
     if (item != NULL && keyspace_item_type(item) != VALUE_TYPE_SERIES) {
         command_refuse_type(context);
         return false;
     }
-    if (item != NULL && series_open(keyspace_item_container(context->keyspace, item), out)) {
+    if (series_open_item(context->keyspace, item, out)) {
         return true;
     }
     (void)series_require(context, false,

@@ -18,6 +18,10 @@ bool series_require_count(struct command_context *context, bool condition);
 MUST_CHECK bool series_of_item(struct command_context *context, const struct item *item,
                                struct series *out);
 
+/* The same without a reply. */
+MUST_CHECK bool series_open_item(struct keyspace *keyspace, const struct item *item,
+                                 struct series *out);
+
 /* Parses a time, and does not reply. */
 MUST_CHECK bool series_parse_time(struct slice text, int64_t *out);
 

@@ -5,18 +5,15 @@
 #include "command/series/series_options.h"
 #include "command/series/series_range.h"
 
-/* A Redis replica gets the command with the change of the first key. */
-static void store_head_at(struct command_context *context, uint32_t argument,
-                          const struct buf *head, const char *event)
+static void store_head(struct command_context *context, const struct buf *head)
 {
     struct keyspace_change change;
-    struct container *container =
-        command_change_begin(context, argument, VALUE_TYPE_SERIES, &change);
+    struct container *container = command_change_begin(context, 1, VALUE_TYPE_SERIES, &change);
     series_store_head(container, buf_slice(head));
-    blocks_tell_command(container, argument == 1 ? context->command->name : BLOCKS_SAME_COMMAND,
-                        context->arguments + 2, context->arguments_count - 2);
+    blocks_tell_command(container, context->command->name, context->arguments + 2,
+                        context->arguments_count - 2);
     (void)keyspace_change_end(&change);
-    command_notify(context, NOTIFY_MODULE, event, context->arguments[argument]);
+    command_notify(context, NOTIFY_MODULE, context->command->name, context->arguments[1]);
 }
 
 static void define_series(struct command_context *context, struct series series, bool may_define)
@@ -29,7 +26,7 @@ static void define_series(struct command_context *context, struct series series,
         series.is_uncompressed =
             series.container != NULL ? was_uncompressed : series.is_uncompressed;
         if (series_prepare_head(context, &series, &head)) {
-            store_head_at(context, 1, &head, context->command->name);
+            store_head(context, &head);
             reply_ok(context->reply);
         }
     }
@@ -61,7 +58,7 @@ struct rule_end {
 
 static bool find_rule_end(struct command_context *context, uint32_t argument, struct rule_end *out)
 {
-    return series_of_item(context, command_find(context, argument), &out->series) &&
+    return series_open_rule_end(context, argument, &out->series) &&
            series_drop_stale_links(context, context->arguments[argument], &out->series,
                                    &out->rules);
 }
@@ -76,8 +73,12 @@ static void store_rule_ends(struct command_context *context, struct rule_end end
                             const char *source_event, const char *destination_event)
 {
     if (prepare_rule_end(context, &ends[0]) && prepare_rule_end(context, &ends[1])) {
-        store_head_at(context, 1, &ends[0].head, source_event);
-        store_head_at(context, 2, &ends[1].head, destination_event);
+        struct buf changes = {0};
+        series_put_head(&changes, context->arguments[1], buf_slice(&ends[0].head), source_event);
+        series_put_head(&changes, context->arguments[2], buf_slice(&ends[1].head),
+                        destination_event);
+        series_make_changes(context, buf_slice(&changes));
+        buf_deinit(&changes);
         reply_ok(context->reply);
     }
 }

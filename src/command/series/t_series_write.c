@@ -1,10 +1,12 @@
 /* t_series_write.c -- the commands that add and delete the samples of time series. */
 #include "base/mem.h"
-#include "command/acl/acl_user.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/command_links.h"
+#include "command/command_undo.h"
 #include "command/series/series_links.h"
 #include "command/series/series_options.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 /* One change of one series. It is planned completely before anything changes. */
 struct series_write {
@@ -14,7 +16,7 @@ struct series_write {
     struct series series;
     struct series_edit edit;
     struct buf head;        /* the new one; empty: it stays */
-    struct buf compactions; /* a destination and a struct compactions, for each rule with some */
+    struct buf compactions; /* for series_make_changes */
 };
 
 static struct series_write series_write_at(struct command_context *context, uint32_t at)
@@ -30,20 +32,11 @@ static void series_write_deinit(struct series_write *write)
 
 /* ---- Rules ---- */
 
-/* The user needs the same permission for a destination as for the source. */
-static bool may_write_key(const struct command_context *context, struct slice key)
-{
-    const struct slice words[] = {context->arguments[0], key, SLICE_LITERAL("0"),
-                                  SLICE_LITERAL("0")};
-    struct acl_denial denial;
-    return acl_context_allows(context, context->command, words, 4, &denial);
-}
-
 /* Checks every write, so that a missing permission does not show only when a bucket closes. */
 static enum link check_destination(struct series_write *write, struct slice name, bool is_written)
 {
     struct command_context *context = write->context;
-    const bool is_allowed = may_write_key(context, name);
+    const bool is_allowed = series_may_write(context, name);
     const enum link link =
         is_written || !is_allowed ? series_link_to(context, write->key, name) : LINK_LIVE;
     if (link == LINK_LIVE && !is_allowed) {
@@ -71,8 +64,7 @@ static bool plan_rules(struct series_write *write)
             rule_put(&rules, &rule);
         }
         if (link == LINK_LIVE && compactions.count > 0) {
-            bytes_put_slice(&write->compactions, rule.destination);
-            buf_append(&write->compactions, &compactions, sizeof(compactions));
+            series_put_compactions(&write->compactions, rule.destination, &compactions);
         }
     }
     struct series changed = write->series;
@@ -122,14 +114,7 @@ static bool run_write(struct series_write *write)
         tell_write(write, container);
     }
     (void)keyspace_change_end(&change);
-    for (struct bytes_reader rest = bytes_reader_of(buf_slice(&write->compactions));
-         bytes_left(&rest) > 0;) {
-        const struct slice destination = bytes_get_slice(&rest);
-        struct compactions compactions;
-        memcpy(&compactions, bytes_get_bytes(&rest, sizeof(compactions)).bytes,
-               sizeof(compactions));
-        series_compact(context, destination, &compactions);
-    }
+    series_make_changes(context, buf_slice(&write->compactions));
     return true;
 }
 
@@ -288,19 +273,40 @@ static void refuse_samples_from(struct command_context *context, uint32_t at, si
     }
 }
 
+static void add_samples(struct command_context *context)
+{
+    reply_array(context->reply, context->arguments_count / 3);
+    for (uint32_t at = 1; at < context->arguments_count && !context->has_escaped; at += 3) {
+        const size_t start = buf_size(context->reply->out);
+        add_at(context, at, false);
+        if (command_is_stopped(context)) {
+            refuse_samples_from(context, at, start);
+            break;
+        }
+    }
+}
+
+/* A command that escapes must have changed nothing, so the earlier samples are undone then. */
 void handle_ts_madd(struct command_context *context)
 {
     if (!series_require_count(context, context->arguments_count % 3 == 1)) {
         return;
     }
-    reply_array(context->reply, context->arguments_count / 3);
-    for (uint32_t at = 1; at < context->arguments_count; at += 3) {
-        const size_t start = buf_size(context->reply->out);
-        add_at(context, at, false);
-        if (command_is_stopped(context)) {
-            refuse_samples_from(context, at, start);
-            return;
-        }
+    if ((keyspace_serves_all(context->keyspace) && !keyspace_has_guard(context->keyspace)) ||
+        !command_meets_links(context)) {
+        add_samples(context);
+        return;
+    }
+    const size_t start = buf_size(context->reply->out);
+    struct undo_section undo;
+    command_undo_begin(&undo, context->keyspace, context->events);
+    add_samples(context);
+    if (context->has_escaped) {
+        command_undo_revert_with_pauses(&undo, context->meter);
+        buf_truncate(context->reply->out, start);
+        reply_error(context->reply, SERIES_PARTNER_IS_HELD);
+    } else {
+        command_undo_keep(&undo);
     }
 }
 

@@ -73,7 +73,7 @@ COMMAND(MIGRATE, "migrate", NODE, ON_NODE(node_migrate), -6, 3, 3, 1, WR | MOVAB
                   "(username password)] [KEYS key@1...]",
         .summary = "Sends keys to another server and deletes them from this one.")
 COMMAND(MOVE, "move", WRITE, handle_move, 3, 1, 1, 1, WR | FAST,
-        .traits = TRAIT_MOVES_KEYS,
+        .traits = TRAIT_MOVES_KEYS | TRAIT_FOLLOWS_LINKS,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
         .categories = "keyspace", .key_specs = "RW/access/update@1",
         .syntax = "key@0 db:integer",
@@ -151,21 +151,21 @@ COMMAND(RANDOMKEY, "randomkey", READ, handle_randomkey, 1, 0, 0, 0, RD,
         .tips = "request_policy:all_shards,nondeterministic_output",
         .summary = "Picks a random key.")
 COMMAND(RENAME, "rename", WRITE, handle_rename, 3, 1, 2, 1, WR,
-        .traits = TRAIT_MOVES_KEYS,
+        .traits = TRAIT_MOVES_KEYS | TRAIT_FOLLOWS_LINKS,
         .across = ACROSS_LEND,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
         .categories = "keyspace", .key_specs = "RW/access/delete@1 OW/update@2",
         .syntax = "key@0 newkey@1",
         .summary = "Renames a key, replacing any key that has the new name.")
 COMMAND(RENAMENX, "renamenx", WRITE, handle_renamenx, 3, 1, 2, 1, WR | FAST,
-        .traits = TRAIT_MOVES_KEYS,
+        .traits = TRAIT_MOVES_KEYS | TRAIT_FOLLOWS_LINKS,
         .across = ACROSS_LEND,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
         .categories = "keyspace", .key_specs = "RW/access/delete@1 OW/insert@2",
         .syntax = "key@0 newkey@1",
         .summary = "Renames a key unless the new name exists.")
 COMMAND(RESTORE, "restore", WRITE, handle_restore, -4, 1, 1, 1, WR | OOM,
-        .extent = EXTENT_PACKED,
+        .traits = TRAIT_MAKES_LINKS, .extent = EXTENT_PACKED,
         .may_amplify = true,
         .since = "2.6.0", .group = "generic",
         .complexity = "O(N), N being the elements of the value and their bytes; O(N*log(N)) for "

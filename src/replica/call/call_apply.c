@@ -378,7 +378,10 @@ static void apply_run(struct replica *replica, struct applied_call *applied)
         return;
     }
     call_time_enter(replica, lock, applied->entry.call.time_ms);
-    commit(replica, applied);
+    /* At its home, a shared lock has not kept other commands from making links. */
+    if (!lock->is_transparent || !call_gate_meets_links(replica, &lock->call, &applied->answer)) {
+        commit(replica, applied);
+    }
     locks_leave(replica);
     locks_release(replica, lock);
 }

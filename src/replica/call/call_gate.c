@@ -2,11 +2,14 @@
 #include "replica/call/calls_internal.h"
 
 #include "base/level.h"
+#include "command/command_links.h"
+#include "command/command_slots.h"
 #include "command/command_values.h"
 #include "replica/apply/effort.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/exec_values.h"
 #include "replica/apply/metering.h"
+#include "replica/apply/run.h"
 #include "replica/call/decisions.h"
 #include "replica/call/lock_limits.h"
 #include "replica/quarantine/quarantine.h"
@@ -62,6 +65,65 @@ bool call_gate_has_newer_definitions(const struct replica *replica, const struct
     return call->definitions != 0 && replica->shards->state.definitions >= call->definitions;
 }
 
+struct link_search {
+    struct keyspace *keyspace;
+    bool has_swapped; /* After SWAPDB, a key may have the value from any database. */
+    bool has_script;  /* A script may make links for the commands that follow it. */
+};
+
+static bool meets_links(struct link_search *search, const struct command_arguments *arguments)
+{
+    const struct command *command = exec_values_find_command(search->keyspace, arguments);
+    if (command == NULL) {
+        return false;
+    }
+    search->has_swapped |= command->id == COMMAND_SWAPDB;
+    search->has_script |= command_runs_script(command);
+    struct command_context context = {.keyspace = search->keyspace,
+                                      .command = command,
+                                      .database = arguments->database,
+                                      .arguments = arguments->slices,
+                                      .arguments_count = arguments->count};
+    bool meets = search->has_script
+                     ? command_may_use_links(command, arguments->slices, arguments->count)
+                     : command_meets_links(&context);
+    for (context.database = 0; search->has_swapped && context.database < LIMIT_DATABASES;
+         context.database++) {
+        meets |= command_meets_links(&context);
+    }
+    return meets;
+}
+
+static bool any_meets_links(struct link_search *search, struct slice commands, bool is_nested)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    bool meets = false;
+    while (!meets && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &arguments) == RESULT_OK) {
+        meets = !is_nested && exec_is_entry(&arguments)
+                    ? any_meets_links(search, arguments.slices[2], true)
+                    : meets_links(search, &arguments);
+    }
+    command_arguments_deinit(&arguments);
+    return meets;
+}
+
+bool call_gate_meets_links(const struct replica *replica, const struct call *call,
+                           struct call_answer *answer)
+{
+    struct link_search search = {.keyspace = replica->keyspace};
+    const bool follow_later = call->kind == CALL_LOCK && call->effects.size > 0;
+    if ((call->command_flags & CALL_ASSUMES_NO_LINKS) == 0 ||
+        keyspace_level(replica->keyspace) < LEVEL_TIME_SERIES ||
+        !any_meets_links(&search, follow_later ? call->effects : call->commands, false)) {
+        return false;
+    }
+    answer->outcome = CALL_LATER;
+    answer->met = CALL_MET_LINKS;
+    return true;
+}
+
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer)
 {
     if (!call_gate_admits_slots(replica, call, answer)) {
@@ -77,8 +139,11 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
          definitions_are_awaited(replica))) {
         return refuse(answer, CALL_LATER);
     }
-    return !(meets_lock(replica, call, answer) || lock_limits_delay_call(replica, call)) ||
-           refuse(answer, CALL_LOCKED);
+    if (meets_lock(replica, call, answer) || lock_limits_delay_call(replica, call)) {
+        return refuse(answer, CALL_LOCKED);
+    }
+    /* A lock is checked when it is granted. */
+    return call->kind == CALL_LOCK || !call_gate_meets_links(replica, call, answer);
 }
 
 /* Tells the origin to send the pipeline again in parts. */

@@ -303,6 +303,7 @@ static void look_at_parts(struct replica *replica, const struct call *call, bool
         const size_t trace_frame = call_frame_begin(&calls->trace);
         struct call_answer result = {.outcome = has_room ? CALL_DONE : CALL_LATER};
         own.flags = part.flags | CALL_CHECKS_INDEX;
+        own.command_flags = call->command_flags;
         own.reply_bytes_max = part.reply_bytes_max;
         own.claims = bytes_get_bytes(&claims, part.claims_bytes);
         own.commands = bytes_get_bytes(&commands, part.commands_bytes);

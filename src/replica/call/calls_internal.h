@@ -198,6 +198,10 @@ bool call_gate_admits_values(struct replica *replica, const struct call *call,
 bool call_gate_admits_decision(const struct replica *replica, struct call_answer *answer);
 /* Whether no participant of a CALL_RUN was replaced since it granted its lock. */
 bool call_gate_trusts_participants(const struct replica *replica, const struct call *call);
+/* Whether a call breaks the assumption of CALL_ASSUMES_NO_LINKS. If so, this sets the answer. */
+bool call_gate_meets_links(const struct replica *replica, const struct call *call,
+                           struct call_answer *answer);
+
 /* Whether a call has CALL_MAY_ESCAPE, and the shard's feature level honours that. */
 bool call_may_escape(const struct replica *replica, const struct call *call);
 /* Whether this node proposes a call with CALL_ENTRY_IS_DEFERRED. */

@@ -325,6 +325,11 @@ static bool measure_share(struct replica *replica, struct lock *lock)
 
 bool lock_limits_decide(struct replica *replica, struct lock *lock)
 {
+    struct call_answer refusal = {.number = lock->record.name.number};
+    if (call_gate_meets_links(replica, &lock->call, &refusal)) {
+        call_answers_keep(replica, &lock->record.name, CALL_RUN, &refusal, false);
+        return false;
+    }
     if (!has_limits(lock)) {
         return true;
     }

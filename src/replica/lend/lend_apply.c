@@ -8,6 +8,7 @@
 #include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "command/command_links.h"
 #include "command/command_search.h"
 #include "command/command_undo.h"
 #include "command/meter.h"
@@ -179,7 +180,7 @@ static struct meter unlimited_meter(struct replica *replica)
 
 /* It counts as a part of a transaction, so that its events wait for the others. */
 static void run_at(struct replica *replica, struct applied_command *part, uint64_t seed,
-                   int64_t now_ms)
+                   int64_t now_ms, struct slice link_step)
 {
     const int64_t clock_ms = keyspace_clock(replica->keyspace);
     struct prng prng;
@@ -192,7 +193,7 @@ static void run_at(struct replica *replica, struct applied_command *part, uint64
     part->run.wants_part = command_is_query(part->run.command);
     part->run.search = part->run.wants_part ? replica->search : NULL;
     keyspace_set_cause(replica->keyspace, (uint16_t)part->run.command->id);
-    command_run(&part->run);
+    link_step_run(&part->run, link_step);
     run_end(replica, part);
     keyspace_rewind_clock(replica->keyspace, clock_ms);
 }
@@ -254,9 +255,12 @@ static bool run_command(struct acting *acting, struct bytes_reader *head, struct
     const bool is_query = (bits & ACTION_IS_QUERY) != 0;
     const struct slice brief = is_query ? bytes_get_slice(head) : slice_of(NULL, 0);
     const struct slice definition = is_query ? bytes_get_slice(head) : slice_of(NULL, 0);
+    const struct slice step =
+        (bits & ACTION_HAS_LINK_STEP) != 0 ? bytes_get_slice(head) : slice_of(NULL, 0);
     const struct command *command = read_command(acting, bytes);
     if (head->bad || command == NULL || now_ms > INT64_MAX / 8 ||
         (is_query && !command_is_query(command)) ||
+        (step.size > 0 && !command_has(command, TRAIT_FOLLOWS_LINKS)) ||
         (definition.size > 0 && (acting->answers == NULL || !acting->may_write))) {
         return false;
     }
@@ -280,7 +284,7 @@ static bool run_command(struct acting *acting, struct bytes_reader *head, struct
     const uint64_t steps = meter->steps;
     part.run.is_in_script = (bits & ACTION_IS_IN_SCRIPT) != 0;
     search_node_set_brief(replica->search, is_query ? &brief : NULL);
-    run_at(replica, &part, seed, now_ms);
+    run_at(replica, &part, seed, now_ms, step);
     search_node_set_brief(replica->search, NULL);
     acting->steps += command->class == COMMAND_CLASS_WRITE ? meter->steps - steps : 0;
     if (is_asked) {

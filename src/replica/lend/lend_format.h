@@ -37,7 +37,8 @@
  *     CLIENT    u64 call.client of the later actions      none
  *
  * With ACTION_IS_QUERY, the head continues with a slice that has a brief (search_inquiry.h), and
- * one that is empty or from catalog_put_index.
+ * one that is empty or from catalog_put_index. With ACTION_HAS_LINK_STEP, it continues with a slice
+ * that has a step of command_links.h, which runs in place of the command.
  *
  * STAGED exists from LEVEL_EXACT_LENDING on, and CLIENT from LEVEL_WHOLE_TRANSACTIONS on. The
  * answer to an action of a trial is ANSWER_* bits, steps, a slice and a slice cursor.
@@ -68,8 +69,9 @@ enum {
     ACTION_IS_ASKED = 1 << 0, /* the trial answers with its reply */
     ACTION_IS_RESP3 = 1 << 1,
     ACTION_IS_IN_SCRIPT = 1 << 2,
-    ACTION_IS_UNMETERED = 1 << 3, /* although it is asked */
-    ACTION_IS_QUERY = 1 << 4,     /* from LEVEL_TRIED_QUERIES on */
+    ACTION_IS_UNMETERED = 1 << 3,  /* although it is asked */
+    ACTION_IS_QUERY = 1 << 4,      /* from LEVEL_TRIED_QUERIES on */
+    ACTION_HAS_LINK_STEP = 1 << 5, /* from LEVEL_TIME_SERIES on */
 };
 
 enum {

@@ -238,7 +238,8 @@ struct routed {
     struct key_list needed; /* the stubs among them that do not suffice for it */
     uint64_t likeness;      /* a hash of its arguments */
     uint64_t id;
-    struct slice query; /* the end of its action's head, if it has ACTION_IS_QUERY */
+    struct slice query;     /* the end of its action's head, if it has ACTION_IS_QUERY */
+    struct slice link_step; /* the same for ACTION_HAS_LINK_STEP */
     bool writes;
     bool is_spread;  /* over several shards */
     bool is_guessed; /* one of its keys is */
@@ -341,6 +342,9 @@ void lend_choose_time(struct lend_scratch *scratch);
 void lend_route(struct lend_scratch *scratch, struct command_context *run);
 /* The same for a piece of one. */
 void lend_route_piece(struct lend_scratch *scratch, struct command_context *run, bool is_certain);
+/* The same for a step of command_links.h. */
+void lend_route_step(struct lend_scratch *scratch, struct command_context *run, struct slice step,
+                     bool is_certain);
 /* Runs a command that concerns all keys, or those of a slot. */
 void lend_run_on_all(struct lend_scratch *scratch, struct routed *routed);
 /* Sets the likeness, and the ID as it is before any key counts. */
@@ -350,6 +354,8 @@ void lend_identify(const struct lend_scratch *scratch, struct routed *routed);
 
 /* Runs a command as across.h divides it. */
 void lend_run_in_pieces(struct lend_scratch *scratch, const struct command_context *whole);
+/* Runs a command that may follow links, in the steps of command_links.h. */
+void lend_run_with_links(struct lend_scratch *scratch, struct command_context *whole);
 /* Runs JSON.MSET as one such command on each shard, or on none if one would fail. Returns whether
  * it has run. */
 bool lend_run_all_or_none(struct lend_scratch *scratch, const struct routed *routed);

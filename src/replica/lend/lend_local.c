@@ -1,6 +1,7 @@
 /* lend_local.c -- commands that run in the scratch, and what they change there. */
 #include "base/assert.h"
 #include "base/hash.h"
+#include "command/command_links.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/replica_internal.h"
 
@@ -121,7 +122,7 @@ bool lend_run_seeded(const struct routed *routed, struct command_events *events)
     if (meter != NULL) {
         meter->has_refused = false;
     }
-    command_run(&run);
+    link_step_run(&run, routed->link_step);
     routed->run->miss = run.miss;
     const bool is_refused = meter != NULL && meter->has_refused;
     if (meter != NULL) {

@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "command/across/across.h"
+#include "command/command_links.h"
 #include "command/search/ft_define.h"
 #include "replica/lend/lend_internal.h"
 #include "wire/reply_reader.h"
@@ -150,6 +151,25 @@ void lend_run_in_pieces(struct lend_scratch *scratch, const struct command_conte
         across_compute(&host, whole);
     }
     merge(&pieces, MERGE_STREAMS, 0);
+}
+
+/* ---- Steps ---- */
+
+static void run_step(void *context, struct command_context *run, struct slice step, bool is_certain)
+{
+    lend_route_step(context, run, step, is_certain);
+}
+
+void lend_run_with_links(struct lend_scratch *scratch, struct command_context *whole)
+{
+    const struct command *command = whole->command;
+    scratch->has_written |= command->class == COMMAND_CLASS_WRITE;
+    if (command->across == ACROSS_SPLIT &&
+        whole->arguments_count > 1 + (uint32_t)command->key_step) {
+        lend_run_in_pieces(scratch, whole);
+    } else {
+        command_run_in_steps(&(struct link_host){scratch, run_step}, whole);
+    }
 }
 
 /* ---- A piece for each shard ---- */

@@ -133,10 +133,14 @@ void lend_put_command_head(const struct lend_scratch *scratch, const struct lend
     bytes_put_varint(out, bits | (run->reply->protocol == REPLY_RESP3 ? ACTION_IS_RESP3 : 0) |
                               (run->is_in_script ? ACTION_IS_IN_SCRIPT : 0) |
                               (run->meter == NULL ? ACTION_IS_UNMETERED : 0) |
-                              (routed->query.size > 0 ? ACTION_IS_QUERY : 0));
+                              (routed->query.size > 0 ? ACTION_IS_QUERY : 0) |
+                              (routed->link_step.size > 0 ? ACTION_HAS_LINK_STEP : 0));
     bytes_put_u64(out, routed->id);
     bytes_put_u64(out, (uint64_t)(scratch->now_ms - lender->shift_ms));
     buf_append_slice(out, routed->query);
+    if (routed->link_step.size > 0) {
+        bytes_put_slice(out, routed->link_step);
+    }
 }
 
 /* The action borrows bytes, which must be empty. */

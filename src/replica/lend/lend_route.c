@@ -8,11 +8,13 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "command/across/across.h"
+#include "command/command_links.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
 #include "command/command_values.h"
 #include "command/list_move.h"
 #include "command/search/ft_define.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/service.h"
@@ -52,6 +54,9 @@ void lend_identify(const struct lend_scratch *scratch, struct routed *routed)
     for (uint32_t i = 0; i < run->arguments_count; i++) {
         routed->likeness = hash_bytes(routed->likeness, run->arguments[i]);
     }
+    if (routed->link_step.size > 0) {
+        routed->likeness = hash_bytes(routed->likeness, routed->link_step);
+    }
     routed->id = hash_mix(scratch->base, routed->likeness);
 }
 
@@ -63,7 +68,12 @@ static void gather_keys(struct lend_scratch *scratch, struct routed *routed)
     const bool asks_use = command_has(run->command, TRAIT_SHOWS_USE);
     struct buf list = {0};
     lend_identify(scratch, routed);
-    lend_list_keys(run, &list);
+    struct call_key only = {.database = run->database};
+    if (link_step_key(routed->link_step, &only.name)) {
+        call_key_put(&list, &only);
+    } else {
+        lend_list_keys(run, &list);
+    }
     struct bytes_reader reader = bytes_reader_of(buf_slice(&list));
     for (struct call_key listed; call_key_next(&reader, &listed);) {
         struct lent_key *key = lend_use_key(scratch, listed.database, listed.name);
@@ -369,12 +379,45 @@ static struct slice reply_since(const struct command_context *run, size_t start)
     return slice_of(out.bytes + start, out.size - start);
 }
 
+/* RENAME and MOVE take steps only for a key that may have links. */
+static bool needs_steps(struct lend_scratch *scratch, const struct command_context *run)
+{
+    if (!command_has(run->command, TRAIT_FOLLOWS_LINKS) ||
+        !command_may_use_links(run->command, run->arguments, run->arguments_count)) {
+        return false;
+    }
+    if (!command_has(run->command, TRAIT_MOVES_KEYS)) {
+        return true;
+    }
+    const struct lent_key *key = lent_keys_find(&scratch->lent, run->database, run->arguments[1]);
+    if (key == NULL || key->lender == NULL || (key->lender->conditions & LENT_AT_LEVEL_7) == 0) {
+        return false;
+    }
+    const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
+    const enum value_type type =
+        item == NULL ? VALUE_TYPE_COUNT : scratch->events.find_type(scratch, key->database, item);
+    return key->is_uncertain ||
+           (type < VALUE_TYPE_COUNT && value_operations_of(type)->may_rename != NULL);
+}
+
 void lend_route_piece(struct lend_scratch *scratch, struct command_context *run, bool is_certain)
+{
+    if (!scratch->is_stopped && needs_steps(scratch, run)) {
+        lend_run_with_links(scratch, run);
+    } else {
+        lend_route_step(scratch, run, slice_of(NULL, 0), is_certain);
+    }
+}
+
+void lend_route_step(struct lend_scratch *scratch, struct command_context *run, struct slice step,
+                     bool is_certain)
 {
     const struct command *form =
         command_read_form(run->command, run->arguments, run->arguments_count);
-    struct routed routed = {
-        .run = run, .writes = form->class == COMMAND_CLASS_WRITE, .is_certain = is_certain};
+    struct routed routed = {.run = run,
+                            .link_step = step,
+                            .writes = form->class == COMMAND_CLASS_WRITE,
+                            .is_certain = is_certain};
     scratch->commands++;
     scratch->has_written |= routed.writes;
     scratch->is_stopped |= scratch->is_guessing && scratch->commands > scratch->guess_commands_end;
@@ -382,8 +425,8 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
         reply_null(run->reply);
         return;
     }
-    if (!command_has(run->command, TRAIT_USES_OTHER_KEYS) &&
-        !command_has(run->command, TRAIT_PICKS_AT_RANDOM) && lend_run_on_listed(scratch, &routed)) {
+    if (!command_has(run->command, TRAIT_USES_OTHER_KEYS | TRAIT_PICKS_AT_RANDOM) &&
+        step.size == 0 && lend_run_on_listed(scratch, &routed)) {
         return;
     }
     const size_t start = buf_size(run->reply->out);

@@ -182,6 +182,11 @@ enum {
  * no key, so it passes pop locks. The value does not fit into an enum. */
 #define CALL_ONLY_POPS (UINT32_C(1) << 31)
 
+/* A bit of call.command_flags, from LEVEL_TIME_SERIES on. The origin has planned the commands as if
+ * they used only the keys that they name. If one would follow or make a link (command_links.h), the
+ * shard refuses the call with CALL_LATER and CALL_MET_LINKS. */
+#define CALL_ASSUMES_NO_LINKS (UINT32_C(1) << 31)
+
 struct call {
     enum call_kind kind;
     uint32_t flags;
@@ -211,7 +216,7 @@ struct call {
     struct slice keys;     /* struct call_key */
     struct slice commands; /* as batch_put_command writes them */
     /* replica/lend/lend.h; applied before the commands. An exclusive LOCK: the commands that will
-     * follow, if the shard has to weigh or measure them (exec_values.h, lock_limits.h). */
+     * follow, if the shard has to check, weigh or measure them (exec_values.h, lock_limits.h). */
     struct slice effects;
     /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH.
      * A pop lock: a varint shard and a varint number for each of its further decisions. */
@@ -281,6 +286,7 @@ enum {
     CALL_MET_JOINERS = 1 << 1, /* no transaction of several shards holds the key */
     CALL_MET_OLD = 1 << 2,     /* the lock seems to be stuck, and has a key in slot */
     CALL_MET_POPS = 1 << 3,    /* It is a pop lock. */
+    CALL_MET_LINKS = 1 << 4,   /* It has met no lock: see CALL_ASSUMES_NO_LINKS. */
 };
 
 struct call_answer {
