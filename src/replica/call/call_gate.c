@@ -113,10 +113,10 @@ bool call_gate_meets_links(const struct replica *replica, const struct call *cal
                            struct call_answer *answer)
 {
     struct link_search search = {.keyspace = replica->keyspace};
-    const bool follow_later = call->kind == CALL_LOCK && call->effects.size > 0;
+    const bool has_later_commands = call->kind == CALL_LOCK && call->effects.size > 0;
     if ((call->command_flags & CALL_ASSUMES_NO_LINKS) == 0 ||
         keyspace_level(replica->keyspace) < LEVEL_TIME_SERIES ||
-        !any_meets_links(&search, follow_later ? call->effects : call->commands, false)) {
+        !any_meets_links(&search, has_later_commands ? call->effects : call->commands, false)) {
         return false;
     }
     answer->outcome = CALL_LATER;

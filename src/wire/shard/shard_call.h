@@ -286,8 +286,9 @@ enum {
     CALL_MET_JOINERS = 1 << 1, /* no transaction of several shards holds the key */
     CALL_MET_OLD = 1 << 2,     /* the lock seems to be stuck, and has a key in slot */
     CALL_MET_POPS = 1 << 3,    /* It is a pop lock. */
-    CALL_MET_LINKS = 1 << 4,   /* It has met no lock: see CALL_ASSUMES_NO_LINKS. */
 };
+/* The same field for CALL_LATER: see CALL_ASSUMES_NO_LINKS. */
+enum { CALL_MET_LINKS = 1 << 0 };
 
 struct call_answer {
     enum call_outcome outcome;
