@@ -143,6 +143,20 @@ def test_madd_stores_each_sample_once_and_replies_in_order(cluster: Cluster, cli
     assert client("TS.GET", far)[0] == 3
 
 
+def test_late_samples_of_madd_are_metered(cluster: Cluster, client: Client) -> None:
+    source, destination = create(client, cluster.key_in(1), 5000), create(client, cluster.key_in(2))
+    client.ask("TS.CREATERULE", source, destination, "AGGREGATION", "sum", NOW)
+    client.ask("TS.MADD", source, NOW, 1, source, 0, 1)
+    steps = client.ask("CONFIG", "GET", "command-max-steps")[1]
+    client.ask("CONFIG", "SET", "command-max-steps", 1_000_000)
+    reply = client("TS.MADD", *(word for time in range(300) for word in (source, time, 5)))
+    client.ask("CONFIG", "SET", "command-max-steps", steps)
+    assert "command-max-steps" in str(reply)
+    stored = 0 if isinstance(reply, Error) else sum(isinstance(each, int) for each in reply)
+    assert len(client("TS.RANGE", source, 0, 299, "FILTER_BY_VALUE", 5, 5)) == stored
+    assert client("TS.RANGE", destination, 0, 0) == client("TS.RANGE", source, 0, NOW - 1, "AGGREGATION", "sum", NOW)
+
+
 @SIZES
 def test_linked_series_keep_their_names(cluster: Cluster, client: Client, history: int) -> None:
     source, destination = link(cluster, client, history)
@@ -219,6 +233,22 @@ def test_a_cluster_client_needs_a_hash_tag(new_cluster: Any) -> None:
     tagged, sums = (create(client, f"{{{source}}}{name}") for name in ("tagged", "sums"))
     assert direct.pipeline([rule(tagged, sums), ("TS.ADD", tagged, NOW, 1), ("TS.ADD", tagged, NOW + 10, 1),
                             ("TS.GET", sums)])[-1] == [NOW, b"1"]
+
+    def lock_destination() -> None:
+        while not stop.is_set():
+            client.ask("EVAL", "redis.call('PERSIST', KEYS[1]) redis.call('INCR', KEYS[2])", 2, sums, counter)
+
+    stop, counter = threading.Event(), cluster.key_in(0)
+    with ThreadPoolExecutor() as pool:
+        locker = pool.submit(lock_destination)
+        try:
+            for time in range(NOW + 20, NOW + 1000, 20):
+                assert direct("TS.MADD", tagged, time - 1, 1, tagged, time, 1) == [time - 1, time]
+                assert direct("TS.ADD", tagged, time + 10, 1) == time + 10
+        finally:
+            stop.set()
+        locker.result()
+    assert samples(client, sums, "LATEST") == samples(client, tagged, "AGGREGATION", "sum", 10)
 
 
 @pytest.mark.one_topology(3, "one shard lends nothing")

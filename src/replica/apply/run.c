@@ -231,7 +231,10 @@ struct applied_command run_make_part(const struct applied_command *whole,
         part.run.lacks_replicas |= whole->run.lacks_replicas;
         part.run.is_disk_low |= whole->run.is_disk_low;
         part.run.locks_all_shards = whole->run.locks_all_shards;
-        part.run.meter = run_may_be_piece(command) ? NULL : part.run.meter;
+        /* A TS.MADD that can follow links is never a piece, and its work has no other bound. */
+        const bool follows_links =
+            part.run.may_escape && command != NULL && command_has(command, TRAIT_FOLLOWS_LINKS);
+        part.run.meter = run_may_be_piece(command) && !follows_links ? NULL : part.run.meter;
     }
     return part;
 }

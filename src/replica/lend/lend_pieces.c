@@ -23,7 +23,7 @@ struct pieces {
 };
 
 /* Neither a budget nor the limit of the reply may stop a write halfway, so they apply only to the
- * pieces of a read. */
+ * pieces of a read. TS.MADD is the exception: see run_samples. */
 static void run_piece(struct pieces *pieces, const struct slice *words, uint32_t count,
                       bool is_certain)
 {
@@ -39,7 +39,10 @@ static void run_piece(struct pieces *pieces, const struct slice *words, uint32_t
     run.arguments = words;
     run.arguments_count = count;
     run.reply = &reply;
-    run.meter = run.command->class == COMMAND_CLASS_WRITE ? NULL : run.meter;
+    if (run.command->class == COMMAND_CLASS_WRITE &&
+        !command_has(run.command, TRAIT_FOLLOWS_LINKS)) {
+        run.meter = NULL;
+    }
     lend_route_piece(pieces->scratch, &run, is_certain);
     pieces->whole->reply->is_cut |= reply.is_cut;
     if (!pieces->scratch->is_stopped) {
@@ -165,13 +168,29 @@ static void run_step(void *context, struct command_context *run, struct slice st
     lend_route_step(context, run, step, is_certain);
 }
 
+/* A late sample may have to aggregate a large bucket again, so the pieces of TS.MADD are metered.
+ * If a budget refuses one, the merged reply is that error, and the other pieces must not be stored.
+ */
+static void run_samples(struct lend_scratch *scratch, const struct command_context *whole)
+{
+    struct meter *meter = whole->meter;
+    const bool had_refused = meter->has_refused;
+    meter->has_refused = false;
+    lend_run_in_pieces(scratch, whole);
+    if (meter->has_refused) {
+        lend_refuse(scratch, "ERR the samples exceed command-max-steps or a limit of memory. "
+                             "Nothing was changed: send fewer at a time");
+    }
+    meter->has_refused |= had_refused;
+}
+
 void lend_run_with_links(struct lend_scratch *scratch, struct command_context *whole)
 {
     const struct command *command = whole->command;
     scratch->has_written |= command->class == COMMAND_CLASS_WRITE;
     if (command->across == ACROSS_SPLIT &&
         whole->arguments_count > 1 + (uint32_t)command->key_step) {
-        lend_run_in_pieces(scratch, whole);
+        run_samples(scratch, whole);
     } else {
         command_run_in_steps(&(struct link_host){scratch, run_step}, whole);
     }

@@ -142,8 +142,8 @@ enum {
      * decision. It begins at the offset in token if request is their hash, and otherwise at 0. */
     CALL_FETCHES = 1 << 14,
     CALL_TRACES_MISSES = 1 << 15, /* the trace also has the keys that were not found */
-    /* A script or SORT that needs a key that is not served is undone with its transaction, and the
-     * call stops before it. In a FINISH, only the claims are served. */
+    /* A command that needs a key that it does not name, and that is not served, is undone with its
+     * transaction, and the call stops before it. In a FINISH, only the claims are served. */
     CALL_MAY_ESCAPE = 1 << 16,
     CALL_LENDS_STUBS = 1 << 17,  /* with CALL_LENDS_KEYS: LEND_WHAT_FITS */
     CALL_LENDS_SMALL = 1 << 18,  /* with both: LEND_SMALL */
