@@ -177,11 +177,6 @@ static uint64_t follow_refusal(const struct run *run)
     if (run->refusal == CALL_REFUSED) { /* it is tried again by itself */
         return 0;
     }
-    if (run->refusal == CALL_LATER && run->reported.met.bits == CALL_MET_LINKS) {
-        enum { LINKS_MS = 5000 }; /* Its next commands probably use the same series. */
-        run->session->forwarding->links_until_ms = now_ms + LINKS_MS;
-        return 0;
-    }
     tries->was_deferred |= run->refusal == CALL_LATER && run->form == RUN_SHARED && !run->is_read &&
                            (!run->reported.is_over_budget || run->shares_count == 1);
     tries->is_heavy |= run->refusal == CALL_LATER && run->form == RUN_SHARED && !run->is_read &&

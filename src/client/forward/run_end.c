@@ -129,6 +129,10 @@ static void refuse_run(struct run *run, const struct call_answer *answer, uint32
     run->reported.met = (struct met_lock){answer->met, answer->slot, answer->owner};
     if (answer->outcome == CALL_REFUSED) {
         end_refused(run, answer, shard);
+    } else if (answer->outcome == CALL_LATER && answer->met == CALL_MET_LINKS) {
+        enum { LINKS_MS = 5000 }; /* The next commands probably use the same series. */
+        forwarding_of(run)->links_until_ms = replica_now_ms(run->replica) + LINKS_MS;
+        run_refuse(run, CALL_REFUSED, shard);
     } else if (answer->outcome != CALL_DONE) {
         run_refuse(run, answer->outcome, shard);
     } else if (!run->reported

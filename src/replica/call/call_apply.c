@@ -378,10 +378,7 @@ static void apply_run(struct replica *replica, struct applied_call *applied)
         return;
     }
     call_time_enter(replica, lock, applied->entry.call.time_ms);
-    /* At its home, a shared lock has not kept other commands from making links. */
-    if (!lock->is_transparent || !call_gate_meets_links(replica, &lock->call, &applied->answer)) {
-        commit(replica, applied);
-    }
+    commit(replica, applied);
     locks_leave(replica);
     locks_release(replica, lock);
 }

@@ -202,7 +202,10 @@ bool call_gate_admits_decision(const struct replica *replica, struct call_answer
         state->number != SHARD_FIRST && (slot_set_count(&state->owned) == 0 ||
                                          (state->move.phase == MOVE_FROZEN &&
                                           slot_set_contains(&state->move_slots, &state->owned)));
-    return !is_leaving || refuse(answer, CALL_FROZEN);
+    /* At its home, a shared lock has not kept other commands from making links. */
+    const struct lock *lock = replica->calls->locks.holder;
+    return (!is_leaving || refuse(answer, CALL_FROZEN)) &&
+           (lock == NULL || !call_gate_meets_links(replica, &lock->call, answer));
 }
 
 bool call_gate_trusts_participants(const struct replica *replica, const struct call *call)
