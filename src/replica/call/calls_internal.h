@@ -194,7 +194,8 @@ bool call_gate_admits_slots(struct replica *replica, const struct call *call,
 bool call_gate_admits_values(struct replica *replica, const struct call *call,
                              struct call_answer *answer, struct reply *reply,
                              const struct prng *prng);
-/* Whether the shard may order another transaction. One that is about to be removed may not. */
+/* Whether the shard may order another transaction. One that is about to be removed may not. The
+ * shared lock that it holds for the transaction must also meet no links. */
 bool call_gate_admits_decision(const struct replica *replica, struct call_answer *answer);
 /* Whether no participant of a CALL_RUN was replaced since it granted its lock. */
 bool call_gate_trusts_participants(const struct replica *replica, const struct call *call);
