@@ -303,3 +303,14 @@ def test_a_redis_replica_gets_the_rules_and_then_only_the_commands_of_the_source
             found += [command] * (command.split()[0] not in ("select", "ping", "multi", "exec"))
     assert found == ["ts.add k 2000 2", "ts.del k 0 10", f"ts.add k {now} 3", f"ts.incrby k 1 timestamp {later}",
                      "ts.deleterule k ksum", "ts.createrule k ksum aggregation max 5"]
+
+
+def test_a_transaction_follows_the_rule_that_it_restores(cluster, rig):
+    source, destination = (cluster.key_in(shard).encode() for shard in (1, 2))
+    dumps = [series([OPEN], name=source, rules=[rule(destination, "sum", 8)]),
+             series([[]], name=destination, source=source)]
+    rig("RESTORE", destination, 0, payload(b"\7" + dumps[1], 11))
+    replies = cluster.client().pipeline([
+        ["MULTI"], ("INCR", cluster.key_in(0)), ("RESTORE", source, 0, payload(b"\7" + dumps[0], 11)),
+        ("TS.ADD", source, 1000, 1), ["EXEC"]])
+    assert replies[-1] == [1, b"OK", 1000] and samples_of(rig, destination) == [(0, 8.0)]
