@@ -8,7 +8,6 @@
 
 #include "cli/import/import_control.h"
 #include "cli/import/import_rdb.h"
-#include "cli/import/import_split.h"
 #include "cli/import/import_target.h"
 #include "wire/resp_parser.h"
 
@@ -22,13 +21,6 @@ void import_series_note_command(struct import_report *report, const struct resp_
 /* Asks a running source once, after a series was seen, and names the defaults that Quorum lacks.
  * False: the connection has failed, and that was printed. */
 bool import_series_check_options(struct import_control *control);
-
-/* Whether a value is a series that import_series_split can build. It must have no links, because no
- * command restores an open bucket, and only values that TS.MADD accepts. */
-bool import_series_can_split(const struct container *value);
-
-/* As import_split. The node never holds the whole series, which may therefore exceed its memory. */
-bool import_series_split(const struct import_splitter *splitter, const struct container *value);
 
 /* Whether a command writes samples, and may therefore reach the destination of a rule. */
 bool import_series_follows_rules(struct slice verb);

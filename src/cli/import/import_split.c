@@ -5,7 +5,7 @@
 #include "base/min_max.h"
 #include "base/utf8.h"
 #include "cli/import/import_load.h"
-#include "cli/import/import_series.h"
+#include "cli/import/import_series_split.h"
 #include "command/sketch/bloom.h"
 #include "command/sketch/cuckoo.h"
 #include "kv/json/json_print.h"

@@ -8,14 +8,7 @@
 #define QUORUM_CLI_IMPORT_IMPORT_SPLIT_H
 
 #include "cli/import/import_rdb.h"
-
-struct import_splitter {
-    struct slice key;  /* to build; it does not exist yet */
-    size_t part_bytes; /* the aim for one command */
-    /* Takes a command, whose words are borrowed. False: stop. */
-    bool (*send)(void *context, const struct slice *words, uint32_t count);
-    void *context;
-};
+#include "cli/import/import_splitter.h"
 
 /* Whether the value of a module can be sent in parts, if no string may exceed bulk_max. */
 bool import_split_is_possible(const struct import_rdb_item *item, uint64_t bulk_max);

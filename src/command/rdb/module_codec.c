@@ -4,7 +4,6 @@
 #include "base/double_bytes.h"
 #include "base/pause.h"
 #include "base/rdb.h"
-#include "command/meter.h"
 
 bool module_require(struct module_reader *reader, bool condition, const char *problem)
 {
@@ -12,13 +11,6 @@ bool module_require(struct module_reader *reader, bool condition, const char *pr
         reader->problem = problem;
     }
     return reader->problem == NULL;
-}
-
-bool module_spend(struct module_reader *reader, uint64_t steps)
-{
-    return reader->problem == NULL &&
-           module_require(reader, reader->payer == NULL || command_spend(reader->payer, steps),
-                          "the work exceeds command-max-steps");
 }
 
 static bool is_whole(struct module_reader *reader)

@@ -20,7 +20,7 @@ struct module_reader {
     uint64_t room;                       /* bytes that compressed strings may still expand to */
     struct buf scratch;                  /* holds the last string if it was compressed */
     const char *problem;                 /* static text for a user; NULL: nothing has failed */
-    const struct command_context *payer; /* for module_spend; NULL: the work is free */
+    const struct command_context *payer; /* pays for long work; NULL: that is free */
 };
 
 uint64_t module_get_integer(struct module_reader *reader);
@@ -30,9 +30,6 @@ struct slice module_get_string(struct module_reader *reader);
 
 /* Records the problem unless the condition holds. Returns whether nothing has failed so far. */
 bool module_require(struct module_reader *reader, bool condition, const char *problem);
-
-/* Pays for work that the size of the fields does not bound. Returns as module_require. */
-bool module_spend(struct module_reader *reader, uint64_t steps);
 
 void module_put_id(struct buf *out, enum value_type type, uint32_t version);
 void module_put_integer(struct buf *out, uint64_t value);

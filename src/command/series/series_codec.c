@@ -281,6 +281,14 @@ static const char bad_option[] = "an option of the time series is out of range";
 static const char bad_rule[] = "a compaction rule is damaged";
 static const char bad_chunk[] = "a chunk is damaged, or its samples are not in order of time";
 
+/* Pays for work that the size of the fields does not bound. Returns as module_require. */
+static bool pay_for_reading(struct module_reader *reader, uint64_t steps)
+{
+    return reader->problem == NULL &&
+           module_require(reader, reader->payer == NULL || command_spend(reader->payer, steps),
+                          "the work exceeds command-max-steps");
+}
+
 static bool require_room(struct module_reader *reader, size_t bytes)
 {
     return module_require(reader, bytes <= SERIES_HEAD_BYTES_MAX,
@@ -395,7 +403,7 @@ static void get_rule(struct module_reader *reader, struct buf *rules)
     rule.bucket.count = reader->version < VERSION_NAN || module_get_integer(reader) != 0;
     if (module_require(reader, aggregator > AGGREGATOR_NONE && aggregator < AGGREGATORS,
                        "a compaction rule has an aggregator that Quorum does not know") &&
-        module_spend(reader, buf_size(rules) / 4) &&
+        pay_for_reading(reader, buf_size(rules) / 4) &&
         module_require(
             reader,
             rule.grid.duration_ms > 0 && rule.grid.alignment >= 0 && rule.open_time >= -1 &&
@@ -483,7 +491,7 @@ static bool store_samples(struct sample_loader *loader)
     const uint32_t count = loader->count;
     loader->count = 0;
     pause_after((uint64_t)count * PAUSE_ELEMENT_BYTES);
-    return module_spend(loader->reader, (uint64_t)count * SAMPLE_STEPS) &&
+    return pay_for_reading(loader->reader, (uint64_t)count * SAMPLE_STEPS) &&
            module_require(loader->reader,
                           count == 0 || series_append(loader->container, loader->samples, count),
                           "the time series has more chunks than Quorum can store");

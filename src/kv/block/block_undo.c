@@ -3,7 +3,7 @@
 #include "kv/block/block_undo.h"
 
 #include "base/pause.h"
-#include "kv/block/block_parts.h"
+#include "kv/block/blocks_internal.h"
 #include "kv/inverse_log.h"
 #include "kv/part_cache.h"
 

@@ -2,7 +2,7 @@
 #include "kv/block/blocks.h"
 
 #include "base/min_max.h"
-#include "kv/block/block_parts.h"
+#include "kv/block/blocks_internal.h"
 #include "kv/dense_parts.h"
 #include "kv/part_cache.h"
 

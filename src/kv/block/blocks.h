@@ -28,7 +28,7 @@ enum {
     BLOCKS_PACK_BYTES_MAX = 4096,
     BLOCKS_ZEROS_BYTES = 4096,
     /* In a time series, a block may leave memory if it has this number or a higher one, and begins
-     * with this byte (block_parts.h). */
+     * with this byte (blocks_internal.h). */
     BLOCK_FIRST_COLD = 2,
     BLOCK_MAY_BE_COLD = 1,
 };
@@ -40,11 +40,13 @@ struct blocks {
     struct block_tree tree;
     /* The numbers of the blocks (uint32_t) in a dense order, which is local to the node. A new
      * block is last, and the last block takes the position of a removed one. Each position is a
-     * part of a snapshot (dense_parts.h), except with block_parts.h. */
+     * part of a snapshot (dense_parts.h), except with block_parts. */
     struct paged_array numbers;
 };
 
 extern const struct container_operations blocks_operations;
+/* For a type whose blocks leave memory singly. */
+extern const struct parts_operations block_parts;
 
 /* One more than the highest number of a block. */
 static inline uint32_t blocks_end(const struct container *container)

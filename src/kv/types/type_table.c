@@ -1,7 +1,6 @@
 /* type_table.c -- see type_table.h. */
 #include "kv/types/type_table.h"
 
-#include "kv/block/block_parts.h"
 #include "kv/block/block_undo.h"
 #include "kv/dense_parts.h"
 #include "kv/json/json_digest.h"

@@ -1,16 +1,15 @@
-/* block_parts.h -- the parts of a value whose blocks leave memory singly, such as a time series.
+/* blocks_internal.h -- the parts of a value whose blocks leave memory singly, such as a time
+ * series.
  *
  * Private to kv. A part is one block, and its number and its position (cold_state.h) are both the
  * block's number. A number without a block is a part that never becomes cold. So is one more part
  * after the last block, which lets that block become cold. A stub is a tree entry without bytes.
  */
-#ifndef QUORUM_KV_BLOCK_BLOCK_PARTS_H
-#define QUORUM_KV_BLOCK_BLOCK_PARTS_H
+#ifndef QUORUM_KV_BLOCK_BLOCKS_INTERNAL_H
+#define QUORUM_KV_BLOCK_BLOCKS_INTERNAL_H
 
 #include "kv/block/blocks.h"
 #include "kv/container_parts.h"
-
-extern const struct parts_operations block_parts;
 
 /* The parts of a container, or NULL if it has none of this kind. */
 static inline struct container_parts *block_parts_of(const struct container *container)

@@ -1,5 +1,5 @@
-/* block_parts.c -- see block_parts.h, and blocks.h for reading. */
-#include "kv/block/block_parts.h"
+/* blocks_parts.c -- see blocks_internal.h, and blocks.h for reading. */
+#include "kv/block/blocks_internal.h"
 
 #include "base/min_max.h"
 #include "kv/dense_parts.h"
