@@ -10,20 +10,17 @@ void block_order_flush(struct block_order *order)
     if (order->parts != NULL) {
         part_cache_want(order->parts, order->first, order->end, order->request);
     }
-    *order = (struct block_order){.request = order->request, .looks = order->looks};
+    *order = (struct block_order){.request = order->request};
 }
 
-/* This runs in the event loop, so it looks at a limited number of blocks. */
 bool block_order_add(void *context, const struct block_use *use)
 {
-    enum { LOOKS_MAX = 10 * 1000 };
     struct block_order *order = context;
     struct value_request *request = order->request;
     struct container_parts *parts = container_parts_of(use->container);
     const struct slice block = blocks_get(use->container, use->number);
     const bool is_cold = block.size > 0 && block.bytes == NULL;
-    if (++order->looks > LOOKS_MAX ||
-        (is_cold && request->parts_bytes + order->bytes > part_cache_want_bytes_max(parts))) {
+    if (is_cold && request->parts_bytes + order->bytes > part_cache_want_bytes_max(parts)) {
         request->is_partial = true;
         return false;
     }

@@ -1,4 +1,4 @@
-/* command_blocks.h -- orders the cold blocks that a command needs (visit_blocks in module_types.h).
+/* command_blocks.h -- prefetches the cold blocks that visit_blocks (module_types.h) finds.
  */
 #ifndef QUORUM_COMMAND_COMMAND_BLOCKS_H
 #define QUORUM_COMMAND_COMMAND_BLOCKS_H
@@ -6,10 +6,12 @@
 #include "command/module_types.h"
 #include "kv/loader.h"
 
+/* The looks of a block_visitor that prefetches for one command, which happens in the event loop. */
+enum { BLOCK_ORDER_LOOKS = 10 * 1000 };
+
 /* Set the request, and zero the rest. */
 struct block_order {
     struct value_request *request;
-    uint32_t looks;
     /* Neighbouring blocks that are not ordered yet, so that they become one load. */
     struct container_parts *parts;
     uint32_t first;

@@ -31,8 +31,8 @@ bool command_meets_links(const struct command_context *context);
 
 struct link_host {
     void *context;
-    /* Has link_step_run called where the keys are, or appends a guess at its reply. The reply to a
-     * certain step is not needed. */
+    /* Calls link_step_run where the keys are, or appends a guess at its reply. With is_certain, the
+     * step cannot fail, and the caller ignores its reply. */
     void (*run)(void *context, struct command_context *run, struct slice step, bool is_certain);
 };
 

@@ -140,15 +140,17 @@ static const struct container *find_blocks(const struct command_context *context
 }
 
 static void want_blocks(const struct command_context *context, uint32_t key,
-                        const struct container *container, struct value_request *request)
+                        const struct container *container, struct value_request *request,
+                        uint32_t *looks_left)
 {
     struct block_order order = {.request = request};
     if (cold_parts_exist(container_parts_of(container)) ||
         context->command->class == COMMAND_CLASS_WRITE) { /* A write may reach other keys. */
         module_type_of(container->type)
             ->visit_blocks(context, key, container,
-                           &(struct block_visitor){block_order_add, &order});
+                           &(struct block_visitor){block_order_add, &order, looks_left, false});
         block_order_flush(&order);
+        request->is_partial |= *looks_left == 0;
     }
 }
 
@@ -160,6 +162,7 @@ static bool is_sort(const struct command *command)
 void command_want_values(const struct command_context *context, struct value_request *request)
 {
     struct value_walk walk;
+    uint32_t looks_left = BLOCK_ORDER_LOOKS;
     walk_begin(&walk, context);
     for (const struct item *item;
          request->worst != WANTED_LATER && (item = walk_next(&walk)) != NULL;) {
@@ -170,7 +173,7 @@ void command_want_values(const struct command_context *context, struct value_req
         } else if (find_stream(context, item) != NULL) {
             command_want_stream(context, walk.argument, find_stream(context, item), request);
         } else if (find_blocks(context, item) != NULL) {
-            want_blocks(context, walk.argument, find_blocks(context, item), request);
+            want_blocks(context, walk.argument, find_blocks(context, item), request, &looks_left);
         }
     }
     if (is_sort(context->command) && request->worst != WANTED_LATER) {
@@ -271,14 +274,14 @@ static void visit_streams(struct part_use *use, stream_range_visitor *visit)
     }
 }
 
-/* A write counts with the blocks that it changes, and a read with its first one. */
+/* A write is charged for each block that it changes, and a read only for its first block. */
 static bool count_block(void *context, const struct block_use *block)
 {
     struct part_use *use = context;
     const bool is_write = command_may_change_values(use->context);
     const uint64_t bytes = block->is_changed ? blocks_get(block->container, block->number).size : 0;
     const uint64_t hash = hash_bytes(hash_mix(block->number, use->context->database), block->key);
-    if (hash == use->last_part || (is_write && !block->is_changed)) {
+    if (hash == use->last_part) {
         return is_write;
     }
     use->bytes += bytes;
@@ -289,12 +292,14 @@ static bool count_block(void *context, const struct block_use *block)
     return (!use->pays || pay_for_key(use->context, use->item, hash)) && is_write;
 }
 
-static void count_blocks(struct part_use *use)
+/* False: a write has too many late samples and rules to count, and has to be split. */
+static bool count_blocks(struct part_use *use)
 {
+    uint32_t looks_left = 500 * 1000;
     const struct command_context *context = use->context;
     struct value_walk walk;
     if (command_module(context->command) == NULL) {
-        return;
+        return true;
     }
     walk_begin(&walk, context);
     while ((use->item = walk_next(&walk)) != NULL) {
@@ -302,9 +307,11 @@ static void count_blocks(struct part_use *use)
         if (container != NULL && !keyspace_is_due(context->keyspace, use->item)) {
             module_type_of(container->type)
                 ->visit_blocks(context, walk.argument, container,
-                               &(struct block_visitor){count_block, use});
+                               &(struct block_visitor){count_block, use, &looks_left,
+                                                       command_may_change_values(context)});
         }
     }
+    return looks_left > 0;
 }
 
 uint64_t command_weigh_deletions(const struct command_context *context)
@@ -492,7 +499,9 @@ static bool follows_part_rules(const struct command_context *context)
         visit_streams(&use, count_node);
     } else if (use.pays || command_may_change_values(context)) {
         use.alters = true;
-        count_blocks(&use);
+        if (!count_blocks(&use)) {
+            return refuse(context, METER_MANY_VALUES);
+        }
         return !command_is_stopped(context) && (use.bytes == 0 || fits(context, 0));
     }
     return !command_is_stopped(context);

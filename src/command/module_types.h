@@ -29,6 +29,9 @@ struct block_use {
 struct block_visitor {
     bool (*visit)(void *context, const struct block_use *use); /* False ends the visit. */
     void *context;
+    /* A visit neither pays nor pauses, so it ends when this is 0. One command shares it. */
+    uint32_t *looks_left;
+    bool skips_unchanged;
 };
 
 struct command_context;

@@ -23,8 +23,8 @@ struct parts_operations {
     enum result (*restore)(struct container_parts *parts, uint64_t number,
                            const struct state_row *row);
     const struct cold_operations *cold; /* NULL: its parts leave memory only all together */
-    /* For dense_parts.h, if the parts are the positions of cold instead of those of the elements:
-     * appends the elements of a part, which may have none. */
+    /* Appends the elements of one part, which may be empty. If this is set, dense_parts.h takes the
+     * number of parts from cold->count instead of from the number of elements. */
     void (*encode_part)(const struct container *container, uint64_t part, struct buf *out);
     uint32_t small_bytes_max; /* a container with more memory gets parts */
     uint8_t position_bits;    /* for dense_parts.h: a part has 2 to this power positions */

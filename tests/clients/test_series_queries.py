@@ -267,3 +267,9 @@ def test_a_shard_at_an_older_level_makes_a_query_fail(new_cluster):
     for query in QUERIES:
         assert "not supported by all shards" in newer.text(*query)
     assert "all nodes are upgraded" in newer.text("EVAL", CALL, 0, *QUERIES[0])
+
+
+def test_the_labels_of_groups_are_paid_for(client):
+    client.pipeline(("TS.CREATE", f"s{i}", "LABELS", "kind", "t", "id", i) for i in range(2000))
+    reply = client("TS.MRANGE", "-", "+", "SELECTED_LABELS", "x" * (1 << 20), "FILTER", "kind=t", "GROUPBY", "id", "REDUCE", "sum")
+    assert isinstance(reply, Error) and "command-max-steps" in reply

@@ -336,3 +336,16 @@ def test_the_list_of_pinned_data_holds_at_its_boundary(new_cluster):
         client.ask("SET", "marker", "v" * 1000)
         await_cold(node)
         assert (figure(node, "cold_keys"), figure(node, "cold_stream_nodes")) == (1, 2)
+
+
+@pytest.mark.one_topology(1, "each shard decides alone")
+def test_a_write_with_too_many_late_samples_and_rules_to_count_is_refused(new_cluster):
+    cluster = new_cluster(1)
+    filled(cluster, 200_000)
+    with cluster.client() as client:
+        for i in range(100):
+            client.ask("TS.CREATE", f"{KEY}{i}")
+            client.ask("TS.CREATERULE", KEY, f"{KEY}{i}", "AGGREGATION", "sum", GAP)
+        assert "split it" in client("TS.MADD", *[KEY, at(5), 1] * 6000)
+        assert parsed(client.ask("TS.RANGE", KEY, at(5), at(5))) == samples(5, 6)
+        assert client.ask("TS.MADD", *[KEY, at(5), 1] * 6) == [at(5)] * 6

@@ -122,12 +122,12 @@ static enum ctl_exit prepare_target(struct import_live *live, const struct impor
 
 static enum ctl_exit check_series(struct import_live *live)
 {
-    if (live->target.report->has_distant_rule) {
+    if (live->target.report->has_rule_across_shards) {
         import_report_say(live->target.report,
                           "quorumctl: the import cannot follow the source, because %s. Import "
                           "into a cluster in which one shard has all slots, and run quorumctl "
                           "rebalance afterwards; or import an RDB file.",
-                          import_distant_rule);
+                          import_rule_across_shards);
         return CTL_NO;
     }
     return import_series_check_options(&live->feeds[0].control) ? CTL_OK : CTL_NO;

@@ -27,7 +27,7 @@ struct import_report {
     bool has_seen_json;   /* a document or a JSON command */
     bool has_seen_series; /* these three are for import_series.h */
     bool has_seen_rule;
-    bool has_distant_rule;
+    bool has_rule_across_shards;
     bool has_lost_index;
     struct import_reason reasons[IMPORT_REASONS_MAX];
     uint32_t reasons_count;

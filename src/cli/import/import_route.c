@@ -75,8 +75,8 @@ static struct route find_route(struct import_target *target, const struct resp_c
         route.why_not = "it deletes keys that it does not name";
         return route;
     }
-    if (target->report->has_distant_rule && import_series_follows_rules(verb)) {
-        return (struct route){.way = NOWHERE, .why_not = import_distant_rule};
+    if (target->report->has_rule_across_shards && import_series_follows_rules(verb)) {
+        return (struct route){.way = NOWHERE, .why_not = import_rule_across_shards};
     }
     if (target->shards->sole_owner != NULL) {
         route.shard = target->shards->sole_owner;

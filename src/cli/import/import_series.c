@@ -7,7 +7,7 @@
 #include "cli/import/import_series_split.h"
 #include "command/series/rule.h"
 
-const char import_distant_rule[] = "a compaction rule links time series of different shards";
+const char import_rule_across_shards[] = "a compaction rule links time series of different shards";
 
 /* ---- Keys and commands ---- */
 
@@ -26,7 +26,7 @@ void import_series_note_key(struct import_target *target, const struct import_rd
     struct bytes_reader rules = bytes_reader_of(series.rules);
     for (struct rule rule; rule_next(&rules, &rule);) {
         report->has_seen_rule = true;
-        report->has_distant_rule |=
+        report->has_rule_across_shards |=
             import_target_index(target, item->key) != import_target_index(target, rule.destination);
     }
 }
@@ -42,7 +42,8 @@ bool import_series_follows_rules(struct slice verb)
            slice_is_word(verb, "ts.del");
 }
 
-/* RedisTimeSeries replicates a counter's command as it is, and old versions do so with all. */
+/* RedisTimeSeries may replicate TS.INCRBY and TS.DECRBY without the time that it chose. Old
+ * versions also replicate the * of TS.ADD and TS.MADD. */
 static bool uses_clock(const struct resp_command *command)
 {
     const struct slice *words = command->arguments;

@@ -11,8 +11,8 @@
 #include "cli/import/import_target.h"
 #include "wire/resp_parser.h"
 
-/* Why changes cannot follow, once report->has_distant_rule is set. */
-extern const char import_distant_rule[];
+/* Why changes cannot follow, once report->has_rule_across_shards is set. */
+extern const char import_rule_across_shards[];
 
 /* Each records in the report what it learns from any key of a file, or from any command. */
 void import_series_note_key(struct import_target *target, const struct import_rdb_item *item);

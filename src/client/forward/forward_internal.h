@@ -109,10 +109,10 @@ bool run_concerns_all_shards(const struct run *run, const struct command *comman
                              const struct command_arguments *arguments);
 /* Where an item without keys runs. */
 uint32_t run_default_shard(const struct run *run, const struct forward_item *item);
-/* For a command that runs whole on the shard of the share. */
 /* Whether a command is planned as one that uses keys which it does not name. */
 bool run_uses_other_keys(const struct run *run, const struct command *command,
                          const struct command_arguments *arguments);
+/* For a command that runs whole on the shard of the share. */
 void run_claim_keys(struct run *run, struct share *share, const struct command *command,
                     const struct command_arguments *arguments);
 /* Any form but RUN_SHARED. */

@@ -133,8 +133,8 @@ static void note_levels(struct run *run)
     run->expects_rounds = run->has_rounds || !shard_identity_any_below_level_5(run->replica);
 }
 
-/* See command/command_links.h. Commands that have reached their only shard unchanged can escape
- * from it. Pieces cannot, and do not name the user whose permissions a destination needs. */
+/* See command/command_links.h. A command that is sent whole to one shard can escape from it. A
+ * piece of a split command cannot, and it carries no user for the ACL check of a destination. */
 static void guard_against_links(struct run *run)
 {
     if (!run->planning.may_meet_links || run->planning.follows_links || run_is_lent(run) ||

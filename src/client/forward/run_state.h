@@ -185,7 +185,7 @@ struct run_planning {
     bool needs_user;              /* its pieces name the user, as for a script's commands */
     bool has_scripts;             /* or SORT, which may use keys that they do not name */
     bool follows_links;           /* commands that may use links are planned as SORT is */
-    bool may_meet_links;          /* it has such a command, which is planned as any other */
+    bool may_meet_links;          /* one of its commands may follow or make a link */
     bool walks_keys;              /* it uses keys that it does not name, which no watch can check */
     bool uses_catalog;            /* a transaction lists or changes search indexes */
     bool changes_indexes;         /* it changes or flushes them */

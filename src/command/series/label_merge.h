@@ -56,8 +56,8 @@ void label_merge_destroy(struct label_merge *merge);
  * the price of that work (meter.h), or 0 after the reply is complete. */
 uint64_t label_merge_step(struct label_merge *merge, struct reply *reply);
 
-/* Replies with pauses, and destroys the merge. It pays for its work, but no budget stops it,
- * because the budgets of the parts have bounded that work. */
+/* Replies with pauses, and destroys the merge. The work is charged but never refused, because each
+ * shard has paid for the records and labels of the reply. */
 void label_merge_finish(struct label_merge *merge, const struct command_context *context);
 
 #endif

@@ -180,7 +180,7 @@ static void drop_expired_chunks(struct container *container)
 
 /* ---- Edits before the end ---- */
 
-/* A reader that counts as begun does not read ahead, even if its chunk was used before. */
+/* A nonzero streak_bytes keeps part_cache.c from detecting a sequence and reading ahead. */
 #define ONE_CHUNK (&(struct part_reader){.streak_bytes = 1})
 
 uint32_t series_edit_samples(const struct series_edit *edit, struct sample *samples, uint32_t count)

@@ -153,7 +153,7 @@ static void put_uncompressed_chunk(struct buf *out, const struct chunk *chunk)
 struct survey {
     uint64_t chunks;
     uint64_t samples;
-    bool has_nan;
+    bool needs_version_9;
 };
 
 /* Appends the chunk of a writer, and begins the next one. */
@@ -183,7 +183,7 @@ static struct survey put_chunks(struct buf *out, const struct series *series)
         struct chunk_reader reader = chunk_reader_of(&chunk);
         for (uint32_t count; (count = chunk_read(&reader, samples, BATCH_SAMPLES)) > 0;) {
             for (uint32_t i = 0; i < count; i++) {
-                survey.has_nan |= isnan(samples[i].value) != 0;
+                survey.needs_version_9 |= isnan(samples[i].value) != 0;
                 while (!chunk_write(&writer, samples[i])) {
                     put_chunk(out, series, &writer, &survey);
                 }
@@ -221,10 +221,11 @@ static void put_head(struct buf *out, const struct series *series, struct slice 
         labels++;
     }
     for (list = bytes_reader_of(series->rules); rule_next(&list, &rule); rules++) {
-        survey.has_nan |= rule.bucket.aggregator >= AGGREGATOR_COUNT_NAN ||
-                          (rule.open_time >= 0 && rule.bucket.count == 0);
+        survey.needs_version_9 |= rule.bucket.aggregator >= AGGREGATOR_COUNT_NAN ||
+                                  (rule.open_time >= 0 && rule.bucket.count == 0);
     }
-    module_put_id(out, series->container->type, survey.has_nan ? VERSION_NAN : VERSION_IGNORE);
+    module_put_id(out, series->container->type,
+                  survey.needs_version_9 ? VERSION_NAN : VERSION_IGNORE);
     module_put_string(out, key);
     put_options(out, series, survey.samples);
     module_put_integer(out, labels);
@@ -237,7 +238,7 @@ static void put_head(struct buf *out, const struct series *series, struct slice 
         module_put_string(out, rule.destination);
         PUT_INTEGERS(out, (uint64_t)rule.grid.duration_ms, (uint64_t)rule.grid.alignment,
                      rule.bucket.aggregator, (uint64_t)rule.open_time);
-        if (survey.has_nan) {
+        if (survey.needs_version_9) {
             module_put_integer(out, rule.bucket.count > 0);
         }
         put_state(out, &rule);
@@ -423,7 +424,7 @@ static void get_options(struct module_reader *reader, struct series *series, str
     series->retention_ms = (int64_t)module_get_integer(reader);
     const uint64_t chunk_size = module_get_integer(reader);
     series->is_uncompressed = (module_get_integer(reader) & FLAG_UNCOMPRESSED) != 0;
-    skip_integers(reader, 1); /* the chunks repeat the last sample and the number of samples */
+    skip_integers(reader, 1); /* the last time, value and count, which the chunks repeat */
     (void)module_get_double(reader);
     skip_integers(reader, 1);
     const uint64_t policy = get_integer_since(reader, VERSION_POLICY);

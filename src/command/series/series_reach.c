@@ -13,9 +13,16 @@ struct reach {
     bool is_over;
 };
 
+static bool take_look(struct reach *reach)
+{
+    reach->is_over |= *reach->visitor->looks_left == 0;
+    *reach->visitor->looks_left -= !reach->is_over;
+    return !reach->is_over;
+}
+
 static void visit_chunk(struct reach *reach, const struct chunk_entry *entry, bool is_changed)
 {
-    if (entry->number != 0 && !reach->is_over) {
+    if (take_look(reach) && entry->number != 0) {
         const struct block_use use = {reach->key, reach->series->container, entry->number,
                                       is_changed};
         reach->is_over = !reach->visitor->visit(reach->visitor->context, &use);
@@ -29,7 +36,8 @@ static void visit_span(struct reach *reach, struct bucket_span span, bool is_rev
 {
     const int64_t horizon = series_horizon(reach->series);
     span.first = span.first < horizon ? horizon : span.first;
-    while (span.first <= span.last && left > 0 && !reach->is_over) {
+    while (span.first <= span.last && left > 0 && !reach->is_over &&
+           !reach->visitor->skips_unchanged) {
         const struct chunk_place place =
             series_find_chunk(reach->series, is_reverse ? span.last : span.first);
         const struct chunk_entry *entry = &place.entry;
@@ -166,7 +174,7 @@ static void visit_write(const struct command_context *context, struct reach *rea
     }
     visit_edit(reach, edit);
     struct bytes_reader rules = bytes_reader_of(reach->series->rules);
-    for (struct rule rule; !reach->is_over && rule_next(&rules, &rule);) {
+    for (struct rule rule; rule_next(&rules, &rule) && take_look(reach);) {
         visit_rule(context, reach, &rule, edit);
     }
 }

@@ -35,7 +35,7 @@ static struct slice needed_rules(const struct command *command, const struct ser
                                                                                : slice_of(NULL, 0);
 }
 
-/* The ID of a module's type is too large for a shorter encoding than a mark and 64 bits. */
+/* RDB always encodes the ID of a module's type as one byte and 64 big-endian bits. */
 static bool is_dumped_series(struct slice payload)
 {
     enum { ID_AT = 2 };
@@ -148,8 +148,8 @@ struct stepper {
     struct buf step; /* the STEP_COMMAND */
 };
 
-/* The step borrows the whole command, so that the change feed names it as the cause of a change. A
- * read must not look like a write, and borrows TS.INFO. */
+/* A STEP_CHANGE runs as the client's command, so that the change feed names that command as the
+ * cause. A STEP_HEAD runs as TS.INFO, so that it is not treated as a write. */
 static void run_on_key(const struct stepper *stepper, struct slice key, struct slice change,
                        struct buf *reply)
 {
@@ -224,7 +224,8 @@ static void supply_partners(struct stepper *stepper, struct slice head)
     }
 }
 
-/* A change of rules needs nothing but heads. Its own come first, so that it finds their labels. */
+/* TS.CREATERULE and TS.DELETERULE need only heads. Those of their two keys come first, because the
+ * first match counts, and supply_partner omits the labels. */
 static void supply_heads(struct stepper *stepper)
 {
     const struct command_context *whole = stepper->whole;

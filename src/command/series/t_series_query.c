@@ -2,6 +2,7 @@
  *
  * A handler scans the series of its database and writes a part (label_merge.h).
  */
+#include "base/min_max.h"
 #include "base/sort.h"
 #include "command/acl/acl_user.h"
 #include "command/command_blocks.h"
@@ -37,7 +38,8 @@ struct label_query {
     struct container *seen;           /* the results of TS.QUERYLABELS so far */
     struct buf part;
     struct buf body;
-    size_t allowed_bytes; /* of both together */
+    size_t view_bytes;    /* that the merge may add for the labels of groups */
+    size_t allowed_bytes; /* of these three together */
     bool has_failed;
 };
 
@@ -46,7 +48,7 @@ struct label_query {
 static bool has_memory(struct label_query *query)
 {
     enum { CHECK_EVERY_BYTES = 1024 * 1024 };
-    const size_t bytes = buf_size(&query->part) + buf_size(&query->body);
+    const size_t bytes = buf_size(&query->part) + buf_size(&query->body) + query->view_bytes;
     if (bytes <= query->allowed_bytes) {
         return true;
     }
@@ -381,7 +383,9 @@ static bool add_to_group(struct label_query *query, struct slice key, const stru
     for (struct label label; series_next_label(&reader, &label);) {
         if (slice_equals(label.name, query->shape.group_label)) {
             struct series_edit latest;
-            if (!find_latest(query, key, series, &latest)) {
+            query->view_bytes += query->shape.view.selected.size;
+            if (!command_spend(query->context, label_view_steps(&query->shape.view, label.value)) ||
+                !find_latest(query, key, series, &latest)) {
                 return false;
             }
             (void)series_range_run(query->context, series, &query->range, &latest,
@@ -450,7 +454,9 @@ void handle_ts_mrange(struct command_context *context)
 struct cold_scan {
     struct label_query query;
     struct block_order order;
-    uint32_t series_left; /* This runs in the event loop. */
+    /* This runs in the event loop, so both are limited. */
+    uint64_t series_left;
+    uint32_t looks_left;
 };
 
 static bool want_chunks(const struct item *item, void *argument)
@@ -459,14 +465,21 @@ static bool want_chunks(const struct item *item, void *argument)
     const struct label_query *query = &scan->query;
     const struct container *container = keyspace_item_container(query->context->keyspace, item);
     struct series series;
-    if (scan->series_left-- == 0) {
-        scan->order.request->is_partial = true;
+    if (scan->series_left == 0) {
         return false;
     }
-    return !cold_parts_exist(container_parts_of(container)) || !series_open(container, &series) ||
+    scan->series_left--;
+    if (!cold_parts_exist(container_parts_of(container)) || !series_open(container, &series)) {
+        return true;
+    }
+    const uint64_t weight = query->filter.count * (series.labels.size + 32) / 1024;
+    scan->series_left =
+        minus_u64(scan->series_left, weight); /* long filters count as more series */
+    return scan->series_left == 0 ||
            !label_filter_matches(query->context, &query->filter, series.labels) ||
-           series_reach_range(keyspace_item_key(item), &series, &query->range,
-                              &(struct block_visitor){block_order_add, &scan->order});
+           series_reach_range(
+               keyspace_item_key(item), &series, &query->range,
+               &(struct block_visitor){block_order_add, &scan->order, &scan->looks_left, false});
 }
 
 void command_want_labeled(const struct command_context *context, struct value_request *request)
@@ -478,10 +491,12 @@ void command_want_labeled(const struct command_context *context, struct value_re
     struct command_context quiet = *context;
     quiet.reply = &(struct reply){.out = &errors, .protocol = REPLY_RESP2};
     quiet.meter = NULL;
-    struct cold_scan scan = {{.context = &quiet}, {.request = request}, ORDERED_SERIES_MAX};
+    struct cold_scan scan = {
+        {.context = &quiet}, {.request = request}, ORDERED_SERIES_MAX, BLOCK_ORDER_LOOKS};
     if (read_mrange(&scan.query)) {
         keyspace_for_each_labeled(context->keyspace, context->database, want_chunks, &scan);
         block_order_flush(&scan.order);
+        request->is_partial |= scan.looks_left == 0 || scan.series_left == 0;
     }
     label_filter_deinit(&scan.query.filter);
     buf_deinit(&scan.query.selected);

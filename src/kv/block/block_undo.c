@@ -44,7 +44,7 @@ static uint64_t log_splice(struct buf *log, const struct element_change *change)
         buf_append(log, block.bytes + range.offset, range.size);
     }
     inverse_log_end(log, begin);
-    /* Moving bytes is no reason to copy a value that may exceed memory. */
+    /* A high cost makes the journal copy the whole value, which may not fit into memory. */
     return written.size == range.size || parts != NULL ? 0 : block.size - range.offset - range.size;
 }
 

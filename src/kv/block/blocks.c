@@ -175,6 +175,7 @@ void blocks_splice(struct container *container, struct block_range range, struct
         if (new_size != size) {
             resize_block(blocks, block, (uint32_t)new_size, size - range.offset - range.size);
         }
+        ASSERT(block->bytes != NULL);
         if (bytes.size > 0) {
             memcpy(block->bytes + range.offset, bytes.bytes, bytes.size);
         }

@@ -2,8 +2,9 @@
  * series.
  *
  * Private to kv. A part is one block, and its number and its position (cold_state.h) are both the
- * block's number. A number without a block is a part that never becomes cold. So is one more part
- * after the last block, which lets that block become cold. A stub is a tree entry without bytes.
+ * block's number. A number without a block is a part that never becomes cold. An empty part follows
+ * the last block, because cold_parts.c never drops the last part. A stub is a tree entry without
+ * bytes.
  */
 #ifndef QUORUM_KV_BLOCK_BLOCKS_INTERNAL_H
 #define QUORUM_KV_BLOCK_BLOCKS_INTERNAL_H

@@ -31,7 +31,7 @@ uint64_t blocks_droppable_bytes(const struct container *container, uint32_t numb
                : 0;
 }
 
-/* The mechanism subtracts the size of a stub, but the stub of a block takes no further memory. */
+/* cold_parts_gain subtracts COLD_STUB_BYTES, which the stub of a block does not take. */
 struct part_facts block_parts_facts(const struct container *container, uint32_t number)
 {
     const uint64_t bytes = blocks_droppable_bytes(container, number);

@@ -2,6 +2,7 @@
 #include "kv/types/type_table.h"
 
 #include "kv/block/block_undo.h"
+#include "kv/block/blocks.h"
 #include "kv/dense_parts.h"
 #include "kv/json/json_digest.h"
 #include "kv/stream/stream_digest.h"

@@ -202,7 +202,7 @@ bool call_gate_admits_decision(const struct replica *replica, struct call_answer
         state->number != SHARD_FIRST && (slot_set_count(&state->owned) == 0 ||
                                          (state->move.phase == MOVE_FROZEN &&
                                           slot_set_contains(&state->move_slots, &state->owned)));
-    /* At its home, a shared lock has not kept other commands from making links. */
+    /* On the home shard, other commands may have made links while the shared lock was held. */
     const struct lock *lock = replica->calls->locks.holder;
     return (!is_leaving || refuse(answer, CALL_FROZEN)) &&
            (lock == NULL || !call_gate_meets_links(replica, &lock->call, answer));

@@ -8,8 +8,8 @@
 #include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
-#include "command/command_links.h"
 #include "command/acl/acl_users.h"
+#include "command/command_links.h"
 #include "command/command_search.h"
 #include "command/command_undo.h"
 #include "command/meter.h"
@@ -189,7 +189,8 @@ static void run_at(struct replica *replica, struct applied_command *part, uint64
     prng_init(&prng, seed);
     keyspace_set_clock(replica->keyspace, now_ms);
     run_begin(replica, part, &prng);
-    /* The origin has checked the permissions, but it cannot know the keys of a label query. */
+    /* The origin has checked the permissions, so the user is NULL. The exception is a label query,
+     * whose keys only this shard knows. */
     part->run.user = user;
     part->run.is_applied = part->run.command->class == COMMAND_CLASS_WRITE;
     part->run.locks_all_shards = true;

@@ -37,8 +37,8 @@ bool definitions_run(struct replica *replica, struct command_context *run);
 void definitions_end_entry(struct replica *replica);
 
 /* Keeps the users of earlier versions from gaining the writes of time series (acl_lost_rules.h).
- * Shard 0 must call it only when it reaches LEVEL_TIME_SERIES. Another shard of that level changes
- * its copy of the users until shard 0 sends them for that level. */
+ * Shard 0 must call it only when it reaches LEVEL_TIME_SERIES. Any other shard of that level adds
+ * the denials to its own copy of the users, until shard 0 sends a copy that has them. */
 void definitions_withhold_series_writes(struct replica *replica);
 
 /* If replica->arguments hold a forwarded command that is due, makes them those of that command, and

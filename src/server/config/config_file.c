@@ -199,7 +199,8 @@ static void apply_line(const struct file *file, struct slice line, const struct 
     struct buf reason = {0};
     const struct config_directive *directive = config_table_find(name);
     if (loads_time_series(words)) {
-        buf_append_format(&reason, "time series are built in, but lack the module's argument '");
+        buf_append_format(&reason,
+                          "time series are built in, but do not support the module argument '");
         config_append_shown(&reason, words->items[2]);
         buf_append_format(&reason, "'; remove the line, and give each series its options with "
                                    "TS.CREATE and its rules with TS.CREATERULE");
