@@ -48,9 +48,6 @@ EXCLUDED |= {
     "should stop processing and return an error when a timeout occurs": "it needs the option search-workers",
     "returns the command argument count": "SLOWLOG GET keeps the six fields that released clients expect",
 }
-EXCLUDED_ON_SHARDS = {
-    name: "a label query with LATEST needs each destination on the shard of its source"
-    for name in ("should TSMGet and TSMGetWithArgs", "should TSM(Rev)?RangeWithArgs Latest")}
 TARGETS = {"follower": (1, 3), "shards": (3, 1), "one": (1, 1)}  # shards, and nodes in each
 
 
@@ -60,10 +57,9 @@ def run_specs(program: Path, node: Node, labels: str, version: str) -> list[dict
     endpoints, report = directory / "endpoints.json", directory / "report.json"
     endpoints.write_text(json.dumps({"quorum": {"endpoints": [f"redis://127.0.0.1:{node.plain}"]}}))
     report.unlink(missing_ok=True)
-    excluded = EXCLUDED | (EXCLUDED_ON_SHARDS if len(node.cluster.shards) > 1 else {})
     done = subprocess.run(
         [program, "-test.run=^TestGinkgoSuite$", f"-ginkgo.label-filter={labels}", f"-ginkgo.focus-file={FILES}",
-         *(f"-ginkgo.skip={name}$" for name in excluded),
+         *(f"-ginkgo.skip={name}$" for name in EXCLUDED),
          f"-ginkgo.json-report={report}", "-ginkgo.no-color", "-ginkgo.timeout=10m"],
         env=environment(RE_CLUSTER="true", RE_DB_NAME="quorum", REDIS_VERSION=version,
                         REDIS_ENDPOINTS_CONFIG_PATH=str(endpoints)),
@@ -73,7 +69,7 @@ def run_specs(program: Path, node: Node, labels: str, version: str) -> list[dict
     specs = json.loads(report.read_text())[0]["SpecReports"]
     for spec in specs:
         name = " ".join([*(spec["ContainerHierarchyTexts"] or []), spec["LeafNodeText"]])
-        for pattern, reason in excluded.items():
+        for pattern, reason in EXCLUDED.items():
             if version == RUNS[-1][1] and re.search(f"{pattern}$", name) and re.search(FILES, spec["LeafNodeLocation"]["FileName"]):
                 spec["Failure"] = {"Message": reason, "Location": spec["LeafNodeLocation"]}
     # A spec that the labels leave out is skipped without a message.

@@ -14,6 +14,13 @@
  *   2. It runs with the partners' heads supplied, and reports their changes instead of making them.
  *   3. It applies each of these changes.
  *
+ * A label query with LATEST escapes in the same way, and then locks all shards. Its steps go to
+ * every shard, so their number does not grow with the number of series:
+ *
+ *   1. The query runs. A shard that lacks sources names them instead of replying with its part.
+ *   2. The shards of those sources report their open buckets.
+ *   3. The query runs again with these buckets supplied.
+ *
  * Steps are stored in log entries, so a change of their format needs a feature level. They travel
  * beside a command, so clients cannot send one. series/series_steps.c implements this file.
  */
@@ -38,6 +45,10 @@ struct link_host {
 
 /* Runs a command with TRAIT_FOLLOWS_LINKS in steps. TS.MADD must have only one sample. */
 void command_run_in_steps(const struct link_host *host, struct command_context *whole);
+
+/* Appends the next step of a label query to an empty buffer, given the replies of all shards to the
+ * last one. False: these replies are final, because all are parts or one is an error. */
+MUST_CHECK bool link_step_of_replies(struct slice replies, struct buf *step);
 
 /* Finds the only key of a step. False: the step is empty, or uses the keys of its command. */
 MUST_CHECK bool link_step_key(struct slice step, struct slice *out);

@@ -22,6 +22,11 @@ QUERIES = [
     ["TS.MRANGE", 5, "+", "AGGREGATION", "min,max", 10, "FILTER", "room=(r0,r3)"],
     ["TS.MREVRANGE", "-", "+", "WITHLABELS", "FILTER", "kind=t", "GROUPBY", "room", "REDUCE", "sum"],
 ]
+LATEST = [
+    ["TS.MGET", "LATEST", "FILTER", "kind=t"],
+    ["TS.MRANGE", "-", "+", "LATEST", "FILTER", "kind=t"],
+    ["TS.MREVRANGE", "-", "+", "LATEST", "FILTER", "kind=t", "GROUPBY", "kind", "REDUCE", "sum"],
+]
 
 
 @pytest.fixture
@@ -145,20 +150,88 @@ def test_a_query_is_never_partial_unless_the_client_asks_for_that(cluster, clien
     assert all(parts) and sorted(key for part in parts for key in part) == list(series)
 
 
-def test_latest_needs_the_source_on_the_same_shard(cluster, client):
-    def link(source, destination, kind):
-        client.ask("TS.CREATE", source)
-        client.ask("TS.CREATE", destination, "LABELS", "kind", kind)
-        client.ask("TS.CREATERULE", source, destination, "AGGREGATION", "sum", 10)
-        client.ask("TS.ADD", source, 11, 5)
+def link(client, count):
+    """Gives each destination a closed bucket, and an open one with its number."""
+    commands = [words for n in range(count) for words in (
+        ["TS.CREATE", f"{n}raw"], ["TS.CREATE", f"sum{n}", "LABELS", "kind", "t"],
+        ["TS.CREATERULE", f"{n}raw", f"sum{n}", "AGGREGATION", "sum", 10],
+        ["TS.ADD", f"{n}raw", 1, 1], ["TS.ADD", f"{n}raw", 11, n])]
+    assert not [reply for reply in client.pipeline(commands) if isinstance(reply, Error)]
+    rows = sorted((b"sum%d" % n, [[0, b"1"], [10, b"%d" % n]]) for n in range(count))
+    return [[[key, [], samples[1]] for key, samples in rows], [[key, [], samples] for key, samples in rows],
+            [[b"kind=t", [], [[10, b"%d" % sum(range(count))], [0, b"%d" % count]]]]]
 
-    link("{a}raw", "{a}sum", "near")
-    query = ["TS.MGET", "LATEST", "FILTER", "kind=near"]
-    assert client.ask(*query) == client.ask("EVAL", CALL, 0, *query) == [[b"{a}sum", [], [10, b"5"]]]
-    assert client.pipeline([["MULTI"], ["TS.ADD", "{a}raw", 12, 1], query, ["EXEC"]])[-1][1][0][2] == [10, b"6"]
-    link(cluster.key_in(0), far := cluster.key_in(1), "far")
-    reply = client("TS.MRANGE", "-", "+", "LATEST", "FILTER", "kind=far")
-    assert "on another shard" in reply if len(cluster.shards) > 1 else reply == [[far.encode(), [], [[10, b"5"]]]]
+
+def test_latest_finds_sources_on_any_shard(cluster, client):
+    expected = link(client, 30)
+    assert [client.ask(*query) for query in LATEST] == expected
+    assert client.pipeline([words for query in LATEST for words in (query, ["INCR", "n"])])[::2] == expected
+    assert client.pipeline([["MULTI"], *LATEST, ["EXEC"]])[-1] == expected
+    assert client.pipeline([["MULTI"], ["SET", "a", 1], *LATEST, ["SET", "b", 1], ["EXEC"]])[-1][1:-1] == expected
+    for name, script in [("EVAL", CALL), ("EVAL_RO", CALL), ("EVAL", f"redis.call('INCR', 'n') {CALL}")]:
+        assert [client.ask(name, script, 0, *query) for query in LATEST] == expected
+    for node in cluster.nodes:
+        with Client(node.port) as cluster_client:
+            assert cluster_client.pipeline(LATEST) == expected
+            assert cluster_client.pipeline([["MULTI"], *LATEST, ["EXEC"]])[-1] == expected
+    with cluster.client(0, 3) as newer:
+        assert entries(newer.ask(*LATEST[1]), 3) == entries(expected[1], 2)
+
+
+def test_latest_sees_earlier_writes_and_ignores_stale_sources(cluster, client):
+    source, destination = cluster.key_in(0), cluster.key_in(1)
+    setup = [["TS.CREATE", source], ["TS.CREATE", destination, "LABELS", "kind", "t"],
+             ["TS.CREATERULE", source, destination, "AGGREGATION", "sum", 10]]
+    steps = [(["PING"], []), (["TS.ADD", source, 11, 5], [10, b"5"]), (["TS.ADD", source, 12, 1], [10, b"6"]),
+             (["TS.ADD", source, 21, 2], [20, b"2"]), (["TS.ADD", destination, 30, 7], [30, b"7"]),
+             (["TS.ADD", source, 41, 3], [40, b"3"]), (["DEL", source], [30, b"7"]),
+             (["TS.ADD", source, 51, 4], [30, b"7"]), (["SET", source, "text"], [30, b"7"])]
+    commands = [words for change, _ in steps for words in (change, LATEST[0])]
+    expected = [[[destination.encode(), [], sample]] for _, sample in steps]
+    assert client.pipeline(setup + commands)[4::2] == expected
+    client.ask("FLUSHALL")
+    assert client.pipeline([["MULTI"], *setup, *commands, ["EXEC"]])[-1][4::2] == expected
+
+
+@pytest.mark.one_topology(3, "one shard has all sources")
+def test_only_latest_with_a_remote_source_locks_the_shards(cluster, client):
+    def count_transactions(query):
+        before = int(cluster.running().info("everything")["shard_transactions"])
+        assert client.ask(*query)
+        return int(cluster.running().info("everything")["shard_transactions"]) - before
+
+    client.pipeline([["TS.CREATE", "{a}raw"], ["TS.CREATE", "{a}sum", "LABELS", "kind", "near"],
+                     ["TS.CREATERULE", "{a}raw", "{a}sum", "AGGREGATION", "sum", 10], ["TS.ADD", "{a}raw", 11, 5]])
+    link(client, 10)
+    near = ["TS.MGET", "LATEST", "FILTER", "kind=near"]
+    assert client.ask(*near) == client.ask("EVAL", CALL, 0, *near) == [[b"{a}sum", [], [10, b"5"]]]
+    assert [count_transactions(query) for query in (near, QUERIES[2], LATEST[0])] == [0, 0, 1]
+    with cluster.client() as local:
+        local.ask("CLIENT", "ROUTING", "SHARD")
+        assert "on another shard" in local(*LATEST[0])
+
+
+def test_latest_needs_permission_only_for_the_destinations(cluster, client):
+    expected = link(client, 10)
+    client.ask("ACL", "SETUSER", "viewer", "reset", "on", ">pw", "+@all", "~sum*")
+    with Client(cluster.running().plain, login=["viewer", "pw"]) as viewer:
+        assert viewer.pipeline(LATEST) == expected
+        for shard in range(3):
+            client.ask("TS.CREATE", secret := cluster.key_in(shard, "secret"), "LABELS", "kind", "t")
+            assert NO_PERMISSION in viewer(*LATEST[0])
+            assert NO_PERMISSION in viewer.pipeline([["MULTI"], LATEST[0], ["EXEC"]])[-1][0]
+            client.ask("DEL", secret)
+
+
+@pytest.mark.one_topology(3, "one shard has all sources")
+def test_latest_with_many_destinations(client):
+    expected = link(client, 10_000)
+    assert client.pipeline(LATEST) == expected
+    assert client.pipeline([["MULTI"], ["INCR", "n"], LATEST[0], ["EXEC"]])[-1] == [1, expected[0]]
+    client.ask("CONFIG", "SET", "command-max-steps", 1_000_000)
+    reply = client("TS.MGET", "LATEST", "SELECTED_LABELS", *range(50), "FILTER", "kind=t")
+    client.ask("CONFIG", "SET", "command-max-steps", 500_000_000)
+    assert "command-max-steps" in reply
 
 
 def test_a_user_learns_nothing_of_unreadable_series(cluster, client):
@@ -240,11 +313,13 @@ def test_a_moving_key_appears_exactly_once(new_cluster):
     cluster, replies, is_done = new_cluster(), [], threading.Event()
     with cluster.client(2) as client:
         moved = [key for key in fill(client, 300) if slot_of(key.decode()) <= 4000]
-        expected = [client.ask(*query) for query in QUERIES[::2]]
+        link(client, 60)
+        queries = [*QUERIES[::2], *LATEST, ["EVAL", CALL, 0, *LATEST[0]]]
+        expected = [client.ask(*query) for query in queries]
 
         def query_until_done():
             while not is_done.is_set():
-                replies.append(client.pipeline(QUERIES[::2]))
+                replies.append(client.pipeline(queries))
 
         reader = threading.Thread(target=query_until_done)
         reader.start()
@@ -255,7 +330,7 @@ def test_a_moving_key_appears_exactly_once(new_cluster):
             is_done.set()
             reader.join()
         assert moved and replies and all(reply == expected for reply in replies)
-        assert client.pipeline(QUERIES[::2]) == expected
+        assert client.pipeline(queries) == expected
 
 
 @pytest.mark.one_topology(3, "the shards have different levels")

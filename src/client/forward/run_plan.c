@@ -44,10 +44,14 @@ static void plan_command(struct run *run, const struct command *command,
         command->id == COMMAND_CLIENT_SESSION || command_is_label_query(command);
     run_choose_form(run, command->across != ACROSS_ALL_SHARDS);
     const bool is_wide = run_uses_other_keys(run, command, arguments);
-    if (command->across == ACROSS_ALL_SHARDS || (command->across == ACROSS_SPLIT && !is_wide)) {
+    const bool lacks_sources = command_is_label_query(command) &&
+                               forward_item_at(run->session->forwarding, 0)->has_escaped;
+    if ((command->across == ACROSS_ALL_SHARDS && !lacks_sources) ||
+        (command->across == ACROSS_SPLIT && !is_wide)) {
         run->is_unmetered = !run->is_read;
         run_split(run, command, arguments);
-    } else if (is_wide || command->across == ACROSS_LEND || across_is_sequential(&given)) {
+    } else if (is_wide || lacks_sources || command->across == ACROSS_LEND ||
+               across_is_sequential(&given)) {
         run_lend_begin(run);
         run_lend_plan(run, command, arguments);
         run_lend_widen(run);

@@ -139,13 +139,13 @@ static struct label_merge *allocate_merge(size_t count)
 struct label_merge *label_merge_create(const struct slice *replies, size_t count)
 {
     struct label_merge *merge = allocate_merge(count);
-    for (size_t i = 0; i < count && merge->error.size == 0; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct slice reply = replies[i];
         if (reply_is_error(reply, "")) {
-            merge->error = reply;
-        } else {
-            add_part(merge, reply_take(&reply).text);
+            merge->error = reply; /* The other replies may then be no parts. */
+            break;
         }
+        add_part(merge, reply_take(&reply).text);
     }
     return merge;
 }

@@ -7,6 +7,7 @@
 #include "command/series/series_support.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "kv/types/hash_table.h"
 
 /* ---- Finding partners ---- */
 
@@ -51,7 +52,7 @@ static enum link find_partner(struct command_context *context, struct slice key,
     if (slice_equals(key, name)) {
         return LINK_STALE;
     }
-    if (context->link_piece != NULL) {
+    if (context->link_piece != NULL && context->link_piece->buckets == NULL) {
         return series_open_head(find_supplied(context->link_piece, name).head, out) ? LINK_LIVE
                                                                                     : LINK_STALE;
     }
@@ -104,14 +105,45 @@ bool series_drop_stale_links(struct command_context *context, struct slice key,
     return link != LINK_FAILED;
 }
 
+static bool has_remote_source(const struct command_context *context, const struct series *series)
+{
+    return context->wants_part && context->locks_all_shards && series->has_source &&
+           !keyspace_serves(context->keyspace, series->source);
+}
+
+void series_note_lacking(const struct command_context *context, struct slice key,
+                         const struct series *series, struct buf *list)
+{
+    if (context->link_piece == NULL && has_remote_source(context, series)) {
+        bytes_put_slice(list, key);
+        bytes_put_slice(list, series->source);
+    }
+}
+
+static bool find_supplied_bucket(const struct link_piece *piece, struct slice key,
+                                 struct sample *out)
+{
+    struct element_scratch scratch;
+    struct slice bytes;
+    if (!hash_table_get(hash_table_of(piece->buckets), key, &bytes, &scratch)) {
+        return false;
+    }
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    out->time = (int64_t)bytes_get_u64(&reader);
+    out->value = bytes_get_double(&reader);
+    return true;
+}
+
 bool series_find_latest(struct command_context *context, struct slice key,
                         const struct series *series, struct series_edit *out)
 {
     struct rule rule;
     struct sample sample;
-    const enum link link = link_from(context, key, series, &rule);
-    *out = link == LINK_LIVE && rule_open_sample(&rule, &sample) &&
-                   (series->newest.count == 0 || sample.time > series->newest.last.time)
+    const bool is_supplied = context->link_piece != NULL && has_remote_source(context, series);
+    const enum link link = is_supplied ? LINK_STALE : link_from(context, key, series, &rule);
+    const bool is_open = is_supplied ? find_supplied_bucket(context->link_piece, key, &sample)
+                                     : link == LINK_LIVE && rule_open_sample(&rule, &sample);
+    *out = is_open && (series->newest.count == 0 || sample.time > series->newest.last.time)
                ? series_edit_of(sample)
                : (struct series_edit){0};
     return link != LINK_FAILED;

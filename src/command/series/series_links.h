@@ -36,6 +36,16 @@ MUST_CHECK bool series_drop_stale_links(struct command_context *context, struct 
 MUST_CHECK bool series_find_latest(struct command_context *context, struct slice key,
                                    const struct series *series, struct series_edit *out);
 
+/* For a label query with LATEST in a transaction: if the open bucket of a series has to come from
+ * another shard, this adds the series to a list. */
+void series_note_lacking(const struct command_context *context, struct slice key,
+                         const struct series *series, struct buf *list);
+/* Replies with such a list instead of a part. */
+void series_reply_lacking(struct reply *reply, struct slice list);
+/* Replies with the open buckets of this shard's sources in such a list, which is in
+ * context->link_piece->partners. */
+void series_reply_buckets(struct command_context *context);
+
 /* Whether the user may write a destination, which needs the same permission as its source. */
 bool series_may_write(const struct command_context *context, struct slice destination);
 
@@ -67,6 +77,9 @@ void series_apply_change(struct command_context *context, struct slice key, stru
 struct link_piece {
     struct slice partners; /* for each, a slice with its name, u8 PARTNER_* and a slice head */
     struct buf changes;
+    /* Only the last step of a label query has this. It is a hash from the destinations whose
+     * sources are on other shards to the time and the bits of the value of their open buckets. */
+    struct container *buckets;
 };
 
 enum { PARTNER_IS_FORBIDDEN = 1 << 0, PARTNER_HAS_OTHER_TYPE = 1 << 1 };

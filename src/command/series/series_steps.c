@@ -7,6 +7,9 @@
 #include "command/series/series_links.h"
 #include "command/series/series_support.h"
 #include "kv/keyspace/keyspace_peek.h"
+#include "kv/keyspace/keyspace_slots.h"
+#include "kv/types/container_types.h"
+#include "kv/types/hash_table.h"
 #include "wire/reply_reader.h"
 
 /* ---- Which partners a command may need ---- */
@@ -81,9 +84,13 @@ bool command_meets_links(const struct command_context *context)
  *     HEAD     a slice key              the head; nil without a key; 0 for another type
  *     COMMAND  link_piece.partners      that of the command, and then any changes as a string
  *     CHANGE   a slice key, a change    OK
+ *     SOURCES  pairs of slices: a destination and its source    this shard's share of BUCKETS
+ *     BUCKETS  pairs of slices: a destination and its bucket    the part of the label query
+ *
+ * A shard's share of the next step is an array of two elements: its kind, and a string with pairs.
  */
 
-enum step_kind { STEP_HEAD, STEP_COMMAND, STEP_CHANGE };
+enum step_kind { STEP_HEAD, STEP_COMMAND, STEP_CHANGE, STEP_SOURCES, STEP_BUCKETS };
 
 bool link_step_key(struct slice step, struct slice *out)
 {
@@ -120,6 +127,77 @@ static void run_with_partners(struct command_context *context, struct slice part
     buf_deinit(&piece.changes);
 }
 
+static void reply_share(struct reply *reply, enum step_kind kind, struct slice pairs)
+{
+    reply_array(reply, 2);
+    reply_integer(reply, kind);
+    reply_bulk(reply, pairs);
+}
+
+void series_reply_lacking(struct reply *reply, struct slice list)
+{
+    reply_share(reply, STEP_SOURCES, list);
+}
+
+bool link_step_of_replies(struct slice replies, struct buf *step)
+{
+    while (replies.size > 0) {
+        struct slice reply = reply_take_whole(&replies);
+        if (reply_is_error(reply, "")) {
+            return false;
+        }
+        if (reply_take(&reply).kind == REPLY_KIND_ARRAY) {
+            const uint8_t kind = (uint8_t)reply_take(&reply).integer;
+            buf_append(step, &kind, buf_size(step) == 0);
+            buf_append_slice(step, reply_take(&reply).text);
+        }
+    }
+    return buf_size(step) > 0;
+}
+
+void series_reply_buckets(struct command_context *context)
+{
+    struct bytes_reader list = bytes_reader_of(context->link_piece->partners);
+    struct buf buckets = {0};
+    while (bytes_left(&list) > 0 && !list.bad) {
+        const struct slice destination = bytes_get_slice(&list);
+        const struct slice name = bytes_get_slice(&list);
+        const struct item *item = keyspace_peek(context->keyspace, context->database, name);
+        struct series source = {0};
+        struct rule rule;
+        struct sample sample;
+        if (!keyspace_hides(context->keyspace, name) &&
+            series_open_item(context->keyspace, item, &source) &&
+            rule_find(&source, destination, &rule) && rule_open_sample(&rule, &sample)) {
+            bytes_put_slice(&buckets, destination);
+            bytes_put_varint(&buckets, 2 * sizeof(uint64_t));
+            bytes_put_u64(&buckets, (uint64_t)sample.time);
+            bytes_put_u64(&buckets, sample_bits(sample.value));
+        }
+        if (!command_spend(context, meter_lookup_steps(name) + meter_lookup_steps(source.rules))) {
+            break;
+        }
+    }
+    reply_share(context->reply, STEP_BUCKETS, buf_slice(&buckets));
+    buf_deinit(&buckets);
+}
+
+static void run_with_buckets(struct command_context *context, struct bytes_reader *pairs)
+{
+    struct link_piece piece = {.buckets =
+                                   keyspace_create_container(context->keyspace, VALUE_TYPE_HASH)};
+    while (bytes_left(pairs) > 0 && !pairs->bad) {
+        const struct slice destination = bytes_get_slice(pairs);
+        command_charge(context, 2 * meter_lookup_steps(destination));
+        (void)hash_table_set(hash_table_of(piece.buckets), destination, bytes_get_slice(pairs),
+                             &container_limits_default);
+    }
+    context->link_piece = &piece;
+    command_run(context);
+    context->link_piece = NULL;
+    container_free(piece.buckets);
+}
+
 void link_step_run(struct command_context *context, struct slice step)
 {
     if (step.size == 0) {
@@ -128,9 +206,14 @@ void link_step_run(struct command_context *context, struct slice step)
     }
     struct bytes_reader reader = bytes_reader_of(step);
     const uint8_t kind = bytes_get_u8(&reader);
-    const struct slice key = kind == STEP_COMMAND ? slice_of(NULL, 0) : bytes_get_slice(&reader);
+    if (kind == STEP_BUCKETS) {
+        run_with_buckets(context, &reader);
+        return;
+    }
+    const bool runs_command = kind == STEP_COMMAND || kind == STEP_SOURCES;
+    const struct slice key = runs_command ? slice_of(NULL, 0) : bytes_get_slice(&reader);
     const struct slice rest = bytes_get_bytes(&reader, bytes_left(&reader));
-    if (kind == STEP_COMMAND) {
+    if (runs_command) {
         run_with_partners(context, rest);
     } else if (kind == STEP_CHANGE && context->command->class == COMMAND_CLASS_WRITE) {
         series_apply_change(context, key, rest);

@@ -37,7 +37,8 @@ struct label_query {
     struct container *seen;           /* the results of TS.QUERYLABELS so far */
     struct buf part;
     struct buf body;
-    size_t allowed_bytes; /* of both together */
+    struct buf lacking;   /* see series_note_lacking */
+    size_t allowed_bytes; /* of all three together */
     bool has_failed;
 };
 
@@ -46,7 +47,8 @@ struct label_query {
 static bool has_memory(struct label_query *query)
 {
     enum { CHECK_EVERY_BYTES = 1024 * 1024 };
-    const size_t bytes = buf_size(&query->part) + buf_size(&query->body);
+    const size_t bytes =
+        buf_size(&query->part) + buf_size(&query->body) + buf_size(&query->lacking);
     if (bytes <= query->allowed_bytes) {
         return true;
     }
@@ -86,6 +88,12 @@ static bool visit_series(const struct item *item, void *argument)
         }
         query->has_failed = reads_samples;
         return !query->has_failed;
+    }
+    if (query->range.has_latest) {
+        series_note_lacking(context, key, &series, &query->lacking);
+    }
+    if (buf_size(&query->lacking) > 0) { /* The query will run again. */
+        return has_memory(query);
     }
     if (reads_samples) {
         (void)keyspace_lookup_read(context->keyspace, context->database, key, context->estimate_ms);
@@ -141,7 +149,9 @@ static void scan_and_reply(struct label_query *query)
          !sort_records(query, begin))) {
         return;
     }
-    if (context->wants_part) {
+    if (buf_size(&query->lacking) > 0) {
+        series_reply_lacking(context->reply, buf_slice(&query->lacking));
+    } else if (context->wants_part) {
         reply_bulk(context->reply, buf_slice(&query->part));
     } else {
         label_merge_finish(label_merge_of_part(buf_slice(&query->part)), context);
@@ -157,10 +167,13 @@ static void run_query(struct command_context *context, bool (*read)(struct label
     /* Any other script has been handed over to its origin, which asks all shards. */
     const bool is_partial =
         context->is_in_script && !context->wants_part && !keyspace_serves_all(context->keyspace);
-    if (read(&query) &&
-        series_require(context, !is_partial,
-                       "this script sees only one shard, but a label query needs all of them: send "
-                       "the script to the plain port, or the query outside of the script")) {
+    if (context->link_piece != NULL && context->link_piece->buckets == NULL) {
+        series_reply_buckets(context);
+    } else if (read(&query) &&
+               series_require(
+                   context, !is_partial,
+                   "this script sees only one shard, but a label query needs all of them: send "
+                   "the script to the plain port, or the query outside of the script")) {
         scan_and_reply(&query);
     }
     (void)pause_enter(outer);
@@ -171,6 +184,7 @@ static void run_query(struct command_context *context, bool (*read)(struct label
     buf_deinit(&query.selected);
     buf_deinit(&query.part);
     buf_deinit(&query.body);
+    buf_deinit(&query.lacking);
 }
 
 /* ---- TS.QUERYINDEX and TS.QUERYLABELS ---- */

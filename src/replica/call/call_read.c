@@ -142,7 +142,9 @@ static bool run_command(struct replica *replica, const struct call *call, struct
     context.user = run_find_user(replica);
     context.is_forwarded = !arguments->is_for_shard;
     context.wants_part = command_is_label_query(command);
-    context.may_escape = call_may_escape(replica, call);
+    /* A label query with LATEST may need other shards: see command/command_links.h. */
+    context.may_escape =
+        call_may_escape(replica, call) || (context.wants_part && context.is_forwarded);
     keyspace_set_unnoted(replica->keyspace, (call->flags & CALL_NO_TOUCH) != 0 &&
                                                 !command_has(command, TRAIT_ALWAYS_TOUCHES));
     replica->audience.run_read(replica->audience.context, &context);

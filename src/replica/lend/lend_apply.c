@@ -8,8 +8,8 @@
 #include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
-#include "command/command_links.h"
 #include "command/acl/acl_users.h"
+#include "command/command_links.h"
 #include "command/command_search.h"
 #include "command/command_undo.h"
 #include "command/meter.h"
@@ -263,7 +263,8 @@ static bool run_command(struct acting *acting, struct bytes_reader *head, struct
     const struct command *command = read_command(acting, bytes);
     if (head->bad || command == NULL || now_ms > INT64_MAX / 8 ||
         (is_query && !command_is_query(command)) ||
-        (step.size > 0 && !command_has(command, TRAIT_FOLLOWS_LINKS)) ||
+        (step.size > 0 && !command_has(command, TRAIT_FOLLOWS_LINKS) &&
+         !command_is_label_query(command)) ||
         (definition.size > 0 && (acting->answers == NULL || !acting->may_write))) {
         return false;
     }

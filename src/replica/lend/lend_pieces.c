@@ -235,16 +235,45 @@ static void ask_lender(struct pieces *pieces, struct lender *lender, const struc
     }
 }
 
+static void ask_each_lender(struct pieces *pieces, const struct routed *routed, uint32_t slot)
+{
+    struct lend_scratch *scratch = pieces->scratch;
+    for (uint32_t i = 0; i < scratch->lenders_count && !scratch->is_stopped; i++) {
+        if (scratch->setup.width.has_all || lend_has_slot(scratch->lenders[i], slot)) {
+            ask_lender(pieces, scratch->lenders[i], routed);
+            (void)lend_afford(scratch, 2 * buf_size(&pieces->replies));
+        }
+    }
+}
+
+/* Replaces the replies to a label query with those to its next step. False: there is none. */
+static bool run_query_step(struct pieces *pieces, const struct routed *query)
+{
+    struct buf step = {0};
+    const bool has_step = link_step_of_replies(buf_slice(&pieces->replies), &step);
+    if (has_step) {
+        struct routed next = *query;
+        next.link_step = buf_slice(&step);
+        next.id = hash_bytes(query->id, next.link_step);
+        next.likeness = hash_bytes(query->likeness, next.link_step);
+        buf_clear(&pieces->replies);
+        pieces->count = 0;
+        ask_each_lender(pieces, &next, HASH_SLOTS);
+    }
+    buf_deinit(&step);
+    return has_step;
+}
+
 void lend_ask_lenders(struct lend_scratch *scratch, const struct routed *routed, uint32_t slot)
 {
     struct pieces pieces = {.scratch = scratch, .whole = routed->run};
-    for (uint32_t i = 0; i < scratch->lenders_count && !scratch->is_stopped; i++) {
-        if (scratch->setup.width.has_all || lend_has_slot(scratch->lenders[i], slot)) {
-            ask_lender(&pieces, scratch->lenders[i], routed);
-            (void)lend_afford(scratch, 2 * buf_size(&pieces.replies));
-        }
-    }
     const struct command *command = routed->run->command;
+    const uint64_t guessed_replies = scratch->guessed_replies;
+    ask_each_lender(&pieces, routed, slot);
+    for (bool has_steps = command_is_label_query(command); has_steps;) {
+        has_steps = !scratch->is_stopped && scratch->guessed_replies == guessed_replies &&
+                    run_query_step(&pieces, routed);
+    }
     merge(&pieces, ft_is_drop(command) ? MERGE_FIRST : command->merge, routed->id);
 }
 
