@@ -344,7 +344,13 @@ def test_a_shard_at_an_older_level_makes_a_query_fail(new_cluster):
     assert "all nodes are upgraded" in newer.text("EVAL", CALL, 0, *QUERIES[0])
 
 
-def test_the_labels_of_groups_are_paid_for(client):
-    client.pipeline(("TS.CREATE", f"s{i}", "LABELS", "kind", "t", "id", i) for i in range(2000))
-    reply = client("TS.MRANGE", "-", "+", "SELECTED_LABELS", "x" * (1 << 20), "FILTER", "kind=t", "GROUPBY", "id", "REDUCE", "sum")
-    assert isinstance(reply, Error) and "command-max-steps" in reply
+def test_the_labels_of_groups_are_paid_for_and_obey_the_limit_of_a_reply(new_cluster):
+    cluster = new_cluster(1, ["--client-output-buffer-limit=normal 8mb 0 0"])
+    query = ["TS.MRANGE", "-", "+", "SELECTED_LABELS", "x" * (1 << 20), "FILTER", "kind=t", "GROUPBY", "id", "REDUCE", "sum"]
+    with cluster.client() as client:
+        client.pipeline(("TS.CREATE", f"s{i}", "LABELS", "kind", "t", "id", i) for i in range(400))
+        with pytest.raises(ConnectionError), cluster.client() as other:
+            other(*query)
+        assert int(client.info("memory")["used_memory_peak"]) < 200 << 20
+        client.ask("CONFIG", "SET", "command-max-steps", 2_000_000)
+        assert "command-max-steps" in client(*query)

@@ -74,7 +74,14 @@ static void merge_labels(struct run *run)
     enum { TURN_US = 2000 };
     const uint64_t end_us = executor_clock_us(run->session->executor) + TURN_US;
     struct reply reply = {.out = &run->reply, .protocol = run_step_at(run, 0)->protocol};
+    const size_t bytes_max = run->session->reply.bytes_max;
     while (label_merge_step(run->label_merge, &reply) > 0) {
+        if (bytes_max != 0 && buf_size(&run->reply) > bytes_max) {
+            buf_clear(&run->reply);
+            reply_error(&reply, CALL_ERROR_CUT);
+            run->reported.is_cut = true;
+            break;
+        }
         if (executor_clock_us(run->session->executor) >= end_us) {
             return;
         }
