@@ -102,8 +102,8 @@ class Series:
         self.samples, self.rules = {}, {}
         client.ask("TS.CREATE", key, "RETENTION", retention, "DUPLICATE_POLICY", "LAST")
 
-    def add_rule(self, name):
-        key, duration, align = f"{self.key}:{name}", self.draw.choice([7, 100, 3000]), self.draw.randrange(500)
+    def add_rule(self, name, suffix=""):
+        key, duration, align = f"{self.key}:{name}{suffix}", self.draw.choice([7, 100, 3000]), self.draw.randrange(500)
         self.client.ask("TS.CREATE", key)
         self.client.ask("TS.CREATERULE", self.key, key, "AGGREGATION", name, duration, align)
         self.rules[key] = name, duration, align
@@ -203,7 +203,8 @@ def test_writes_and_queries_match_the_model(cluster, seed):
     client.ask("FLUSHALL")
     numbers, with_nan = Series(client, draw, "numbers"), Series(client, draw, "with-nan", has_nan=True)
     for name in AGGREGATORS:
-        (numbers if name == "twa" or (name != "countnan" and draw.random() < 0.5) else with_nan).add_rule(name)
+        (numbers if name != "countnan" and draw.random() < 0.5 else with_nan).add_rule(name)
+    with_nan.add_rule("twa", "gaps")
     chunks = 0
     for series in (numbers, with_nan, Series(client, draw, "short", has_nan=True, retention=20000)):
         steps = [series.append_many] * 2 + [series.add_late] * 3 + [series.increment, series.delete] + [series.query] * 5
@@ -212,3 +213,30 @@ def test_writes_and_queries_match_the_model(cluster, seed):
             if step % 40 == 39:
                 chunks = max(chunks, series.check())
     assert chunks > 2, "no series had old chunks"
+
+
+def test_no_write_spoils_a_bucket_that_begins_before_the_retention(cluster):
+    client, names = cluster.client(), ["sum", "max", "var.s", "first", "last"]
+    client.ask("FLUSHALL")
+    client.ask("TS.CREATE", "s", "RETENTION", 50, "DUPLICATE_POLICY", "LAST")
+    for name in names:
+        client.ask("TS.CREATE", name)
+        client.ask("TS.CREATERULE", "s", name, "AGGREGATION", name, 10000)
+    draw = random.Random(1)
+    samples = {time: draw.uniform(0, 99) for time in range(0, 9990, 10)}  # retention drops two chunks
+    client.ask("TS.MADD", *(word for sample in samples.items() for word in ("s", *sample)))
+
+    def check():
+        for name in names:
+            assert_rows(client("TS.RANGE", name, "-", "+", "LATEST"), Samples(samples.items()).aggregate([name], 0, 10**6, 10000), name)
+
+    for time, value in ((9980, 500), (9975, 200), (9980, -1), (9970, samples[9970])):
+        assert client("TS.ADD", "s", time, value) == time
+        samples[time] = value
+        check()
+    assert "begins before the retention" in client("TS.ADD", "s", 9975, 1)
+    samples[10001] = client.ask("TS.ADD", "s", 10001, 10001)
+    assert "begins before the retention" in client("TS.ADD", "s", 9999, 1)
+    check()
+    client.ask("DEL", *names)
+    assert client("TS.ADD", "s", 9999, 1) == 9999

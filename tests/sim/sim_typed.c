@@ -71,6 +71,7 @@ static bool is_refusal_of_values(struct slice reply)
         "-ERR TSDB: compaction rule does not exist",
         "-ERR TSDB: Timestamp is older than retention",
         "-ERR TSDB: Error at upsert",
+        "-ERR TSDB: this late sample would change a compaction bucket",
         "-ERR TSDB: When a series has compactions",
         "-TSDB: timestamp must be equal to or higher",
     };

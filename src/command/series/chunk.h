@@ -28,7 +28,7 @@ static inline uint64_t sample_bits(double value)
 
 enum {
     CHUNK_TRAILER_BYTES = 50,
-    CHUNK_BYTES_MAX = 4095, /* with the trailer; one more byte fills a size class */
+    CHUNK_BYTES_MAX = 4095, /* with the trailer; its block then takes 4,096 bytes */
     CHUNK_SAMPLES_MAX = 8192,
 };
 
@@ -81,7 +81,7 @@ uint32_t chunk_read(struct chunk_reader *reader, struct sample *out, uint32_t co
 
 struct chunk_writer {
     struct chunk chunk;  /* without bytes */
-    uint32_t kept_bytes; /* of the stored chunk that it continues; bytes replaces the others */
+    uint32_t kept_bytes; /* at the start of the stored chunk; the array replaces the rest */
     uint8_t bytes[CHUNK_BYTES_MAX + 32];
 };
 

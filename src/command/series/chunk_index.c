@@ -130,7 +130,7 @@ static void add_to_totals(struct container *container, int64_t samples, int32_t 
                   slice_of(header, sizeof(header)));
 }
 
-/* Creates a page that the caller fills, unless it has entries. */
+/* Inserts a page with these entries. If there are none, the caller has to add one. */
 static void add_page(struct container *container, uint32_t position, struct slice entries)
 {
     const uint32_t number = blocks_find_unused(container);

@@ -32,7 +32,7 @@ struct chunk_totals chunk_index_totals(const struct container *container);
 /* Finds the chunk that owns a time. */
 struct chunk_place chunk_index_find(const struct container *container, int64_t time);
 
-/* Whether the index can take the chunks of one more write. A series holds at least 8 GB. */
+/* Whether the index can take the chunks of one more write. That ends only beyond 8 GB. */
 bool chunk_index_has_room(const struct container *container);
 
 /* Lists a chunk, and chooses the number of its block, which the caller has to create at once. */

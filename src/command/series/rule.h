@@ -1,8 +1,8 @@
-/* rule.h -- a compaction rule in the head of its source series, and what a write makes of it.
+/* rule.h -- a compaction rule in the head of its source series, and how a write updates it.
  *
  * A rule aggregates the newest samples in an open bucket. The first sample of a later bucket closes
  * it, and its result becomes a sample of the destination. After a late sample or a deletion, the
- * affected buckets are computed again from the samples that retention has kept.
+ * affected buckets are computed again from their samples.
  */
 #ifndef QUORUM_COMMAND_SERIES_RULE_H
 #define QUORUM_COMMAND_SERIES_RULE_H
@@ -14,6 +14,10 @@ struct rule {
     struct bucket_grid grid;
     int64_t open_time; /* the first time of the open bucket; -1: there is none */
     struct bucket bucket;
+    /* The open bucket without its newest sample, which counters often replace. RDB files lack it.
+     */
+    bool has_earlier;
+    struct bucket earlier;
 };
 
 /* Reads the next rule of series.rules. False: there is none, or it is damaged. */
@@ -34,7 +38,10 @@ struct compactions {
     uint32_t count;
 };
 
-/* Updates a rule for the edit of a cursor, which is about to be applied to the source. */
-void rule_follow(struct rule *rule, struct series_cursor *edited, struct compactions *out);
+/* Updates a rule for the edit of a cursor, which is about to be applied to the source. The cursor
+ * shows all stored samples, and horizon is that of the source. False: the edit would need samples
+ * that retention may have dropped. */
+MUST_CHECK bool rule_follow(struct rule *rule, struct series_cursor *edited, int64_t horizon,
+                            struct compactions *out);
 
 #endif

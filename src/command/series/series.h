@@ -5,8 +5,8 @@
  * series is. Each older chunk is a block that begins with BLOCK_MAY_BE_COLD, and chunk_index.h
  * finds it. The layout is replicated state.
  *
- * Retention counts from the newest sample. Reads hide the older samples, and a write that fills a
- * chunk drops the chunks that have no others.
+ * Retention counts from the newest sample. Reads hide expired samples. An append that fills a chunk
+ * drops the chunks whose samples have all expired.
  */
 #ifndef QUORUM_COMMAND_SERIES_SERIES_H
 #define QUORUM_COMMAND_SERIES_SERIES_H
@@ -89,7 +89,7 @@ struct chunk_place series_find_chunk(const struct series *series, int64_t time);
 struct chunk series_scan_chunk(const struct series *series, const struct chunk_entry *entry,
                                struct part_reader *reader);
 
-/* The same for a caller that reads forwards, and has no reader. */
+/* Returns the chunk of an entry, for a caller that reads forwards without a part_reader. */
 static inline struct chunk series_read_chunk(const struct series *series,
                                              const struct chunk_entry *entry)
 {

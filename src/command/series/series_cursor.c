@@ -111,7 +111,7 @@ static struct times narrow(const struct series_cursor *cursor, struct times time
         while (first < last && *first < times.from) {
             first++;
         }
-        while (first<last && * last> times.to) {
+        while (first < last && times.to < *last) {
             last--;
         }
         command_charge(cursor->context, cursor->filter->times_count / 2);
@@ -125,23 +125,23 @@ static struct sample_run find_run(struct series_cursor *cursor, struct times tim
     for (times = narrow(cursor, times); times.from <= times.to; times = narrow(cursor, times)) {
         const int64_t time = is_last ? times.to : times.from;
         struct times owned = {cursor->owned_from, cursor->owned_to};
-        bool is_decoded = cursor->samples != NULL && time >= owned.from && time <= owned.to;
-        if (!is_decoded) {
+        bool has_candidates = cursor->samples != NULL && time >= owned.from && time <= owned.to;
+        if (!has_candidates) {
             const struct chunk_place place = series_find_chunk(cursor->series, time);
             owned = (struct times){place.owned_from, place.entry.last_time};
-            is_decoded =
+            has_candidates =
                 place.entry.first_time <= times.to || owns_edited_sample(cursor->edit, &place);
-            const uint64_t samples = is_decoded ? place.entry.count : 0;
+            const uint64_t samples = has_candidates ? place.entry.count : 0;
             if (!command_spend(cursor->context, FIND_CHUNK_STEPS + samples * DECODE_STEPS)) {
                 break;
             }
-            if (is_decoded) {
+            if (has_candidates) {
                 cursor->reader.is_backward = is_last;
                 decode_chunk(cursor, &place);
             }
         }
-        const uint32_t first = is_decoded ? find_after(cursor, times.from - 1) : 0;
-        const uint32_t end = is_decoded ? find_after(cursor, times.to) : 0;
+        const uint32_t first = has_candidates ? find_after(cursor, times.from - 1) : 0;
+        const uint32_t end = has_candidates ? find_after(cursor, times.to) : 0;
         if (first < end) {
             return (struct sample_run){cursor->samples + first, end - first};
         }

@@ -3,12 +3,25 @@
 
 const struct series series_default = {.policy = DUPLICATE_BLOCK, .chunk_size = 4096};
 
+static bool is_upper_case(struct slice word)
+{
+    for (size_t i = 0; i < word.size; i++) {
+        if (word.bytes[i] >= 'a') {
+            return false;
+        }
+    }
+    return true;
+}
+
 uint32_t series_find_word(const struct command_context *context, uint32_t first, const char *word)
 {
+    bool is_among_labels = false;
     for (uint32_t i = first; i < context->arguments_count; i++) {
-        if (slice_is_word(context->arguments[i], word)) {
+        const struct slice argument = context->arguments[i];
+        if (slice_is_word(argument, word) && (!is_among_labels || is_upper_case(argument))) {
             return i;
         }
+        is_among_labels |= slice_equals(argument, SLICE_LITERAL("LABELS"));
     }
     return 0;
 }

@@ -1,7 +1,9 @@
 /* series_options.h -- the options of TS.CREATE, which several other commands take too.
  *
  * As in Redis, an option may follow LABELS, which takes all later arguments as labels nonetheless.
- * Client libraries rely on that. Unknown words are ignored. False: the reply has the error.
+ * Client libraries rely on that. After LABELS in upper case, an option needs upper case too, so
+ * that a label such as "retention" is only a label. Unknown words are ignored. False: the reply has
+ * the error.
  */
 #ifndef QUORUM_COMMAND_SERIES_SERIES_OPTIONS_H
 #define QUORUM_COMMAND_SERIES_SERIES_OPTIONS_H

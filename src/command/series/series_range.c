@@ -1,6 +1,8 @@
 /* series_range.c -- finds the rows of series_range.h. */
 #include "command/series/series_range.h"
 
+#include "base/min_max.h"
+
 struct range_walk {
     const struct series_range *range;
     struct series_cursor cursor;
@@ -103,11 +105,23 @@ static bool clip_to_samples(struct range_walk *walk)
     return true;
 }
 
+/* With EMPTY, the number of rows is known, so a query that asks for too many fails at once. */
+static bool pay_for_gaps(const struct range_walk *walk)
+{
+    enum { ROW_STEPS = 200 };
+    const struct series_range *range = walk->range;
+    const uint64_t rows =
+        (uint64_t)((walk->to - walk->from) / range->aggregation.grid.duration_ms) + 1;
+    return command_spend(walk->cursor.context,
+                         min_u64(min_u64(rows, range->count_max), UINT64_C(1) << 48) * ROW_STEPS);
+}
+
 static void walk_buckets(struct range_walk *walk)
 {
     const struct series_range *range = walk->range;
     struct sample_gap gap = {0};
-    for (bool goes_on = !range->has_empty || clip_to_samples(walk); goes_on;) {
+    for (bool goes_on = !range->has_empty || (clip_to_samples(walk) && pay_for_gaps(walk));
+         goes_on;) {
         int64_t time = range->is_reverse ? walk->to : walk->from;
         if (!range->has_empty) {
             const struct sample_run run = next_run(walk);

@@ -18,7 +18,7 @@ bool series_require_count(struct command_context *context, bool condition);
 MUST_CHECK bool series_of_item(struct command_context *context, const struct item *item,
                                struct series *out);
 
-/* The same without a reply. */
+/* Opens the series of an item without a reply. False: it is NULL, of another type, or damaged. */
 MUST_CHECK bool series_open_item(struct keyspace *keyspace, const struct item *item,
                                  struct series *out);
 

@@ -100,7 +100,8 @@ static bool read_rule(struct command_context *context, struct rule *out)
         !series_read_aggregation(context, 3, &aggregation)) {
         return false;
     }
-    *out = (struct rule){arguments[2], aggregation.grid, -1, {.aggregator = aggregation.list[0]}};
+    *out =
+        (struct rule){arguments[2], aggregation.grid, -1, .bucket.aggregator = aggregation.list[0]};
     return series_require(context,
                           context->arguments_count == 6 ||
                               series_parse_time(arguments[6], &out->grid.alignment),

@@ -87,7 +87,7 @@ static void reply_chunks(const struct command_context *context, const struct ser
     reply_deferred_array(reply, begin, count);
 }
 
-/* The figures that count or date samples leave out those that retention hides. */
+/* totalSamples and firstTimestamp leave out expired samples. */
 static void reply_samples_info(const struct command_context *context, const struct series *series)
 {
     struct reply *reply = context->reply;

@@ -32,6 +32,10 @@ static void series_write_deinit(struct series_write *write)
 
 /* ---- Rules ---- */
 
+#define BUCKET_IS_CUT                                                                              \
+    "this late sample would change a compaction bucket that begins before the retention, so its "  \
+    "samples are gone. Make RETENTION longer than the bucket"
+
 /* Checks every write, so that a missing permission does not show only when a bucket closes. */
 static enum link check_destination(struct series_write *write, struct slice name, bool is_written)
 {
@@ -40,8 +44,9 @@ static enum link check_destination(struct series_write *write, struct slice name
     const enum link link =
         is_written || !is_allowed ? series_link_to(context, write->key, name) : LINK_LIVE;
     if (link == LINK_LIVE && !is_allowed) {
-        reply_error(context->reply, "NOPERM this user has no permissions to write the destination "
-                                    "of a compaction rule of this series. TS.INFO lists the rules");
+        reply_error(context->reply,
+                    "NOPERM this user has no permissions to read and write the destination of a "
+                    "compaction rule of this series. TS.INFO lists the rules");
         return LINK_FAILED;
     }
     return link;
@@ -50,16 +55,23 @@ static enum link check_destination(struct series_write *write, struct slice name
 static bool plan_rules(struct series_write *write)
 {
     enum { RULE_STEPS = 30 };
-    struct series_cursor edited = {write->context, &write->series, .edit = &write->edit};
+    struct series stored = write->series;
+    stored.retention_ms = 0;
+    struct series_cursor edited = {write->context, &stored, .edit = &write->edit};
     struct bytes_reader old_rules = bytes_reader_of(write->series.rules);
     struct buf rules = {0};
     enum link link = LINK_LIVE;
     for (struct rule rule; link != LINK_FAILED && rule_next(&old_rules, &rule);) {
         struct compactions compactions = {0};
-        rule_follow(&rule, &edited, &compactions);
-        link = command_is_stopped(write->context) || !command_spend(write->context, RULE_STEPS)
-                   ? LINK_FAILED
-                   : check_destination(write, rule.destination, compactions.count > 0);
+        const bool can_follow =
+            rule_follow(&rule, &edited, series_horizon(&write->series), &compactions);
+        link =
+            command_is_stopped(write->context) || !command_spend(write->context, RULE_STEPS)
+                ? LINK_FAILED
+                : check_destination(write, rule.destination, compactions.count > 0 || !can_follow);
+        if (link == LINK_LIVE && !series_require(write->context, can_follow, BUCKET_IS_CUT)) {
+            link = LINK_FAILED;
+        }
         if (link == LINK_LIVE) {
             rule_put(&rules, &rule);
         }
@@ -77,7 +89,7 @@ static bool plan_rules(struct series_write *write)
 
 /* A Redis replica runs the rules itself, so it gets the command, with the time that * stood for. Of
  * two TIMESTAMP options, it reads the first. */
-static void tell_write(const struct series_write *write, const struct container *container)
+static void propagate_write(const struct series_write *write, const struct container *container)
 {
     const struct command_context *context = write->context;
     const enum command_id id = context->command->id;
@@ -111,7 +123,7 @@ static bool run_write(struct series_write *write)
     }
     series_apply(container, &write->edit);
     if (container_is_heard(container)) {
-        tell_write(write, container);
+        propagate_write(write, container);
     }
     (void)keyspace_change_end(&change);
     series_make_changes(context, buf_slice(&write->compactions));

@@ -6,7 +6,8 @@
 
 enum { SHORT_NODE_BITS = 3 };
 
-/* In these functions, bits are those that a node covers, or those of its tree. */
+/* The argument is the number of bits that a node covers. Those of the tree work too, because only a
+ * tree of one node has a short node. */
 static uint32_t node_entries(uint32_t bits)
 {
     return 1u << min_u32(bits, BLOCK_TREE_NODE_BITS);
