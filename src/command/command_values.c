@@ -128,7 +128,7 @@ static const struct stream *find_stream(const struct command_context *context,
                : NULL;
 }
 
-/* NULL: the item has no blocks that leave memory singly. */
+/* NULL: the item has no blocks that leave memory singly, and leads to none in other keys. */
 static const struct container *find_blocks(const struct command_context *context,
                                            const struct item *item)
 {
@@ -136,7 +136,10 @@ static const struct container *find_blocks(const struct command_context *context
     const struct container *container = type != NULL && type->visit_blocks != NULL
                                             ? keyspace_item_container(context->keyspace, item)
                                             : NULL;
-    return container != NULL && blocks_end(container) > BLOCK_FIRST_COLD ? container : NULL;
+    return container != NULL && (blocks_end(container) > BLOCK_FIRST_COLD ||
+                                 context->command->class == COMMAND_CLASS_WRITE)
+               ? container
+               : NULL;
 }
 
 static void want_blocks(const struct command_context *context, uint32_t key,
@@ -479,6 +482,18 @@ bool command_take_value(const struct command_context *context, const struct item
     const uint64_t size = is_limited(context) ? keyspace_item_weight(context->keyspace, item) : 0;
     return size == 0 ||
            (fits(context, context->meter->held_bytes += size) && pay_for_key(context, item, 0));
+}
+
+bool command_take_block(const struct command_context *context, const struct block_use *block)
+{
+    if (!is_limited(context) || !block->is_changed) {
+        return true;
+    }
+    if (context->meter->keeps_values) {
+        return refuse(context, METER_NO_DISK);
+    }
+    return count_block(&(struct part_use){.context = context, .alters = true}, block) &&
+           fits(context, 0);
 }
 
 /* Applies the rule of time, and counts the parts that a command changes for the rule of memory. */

@@ -17,8 +17,8 @@
  *
  * A stream counts with the nodes that a command cuts or deletes entries from, and a script pays for
  * each range or ID as for a key. The entries that a command reads have to fit into the free memory.
- * Likewise, a time series counts with the old chunks that a command changes, and a script pays for
- * those and for the first one that a command reads.
+ * Likewise, a time series counts with the old chunks that a command changes, also in destinations.
+ * A script pays for those and for the first one that a command reads.
  */
 #ifndef QUORUM_COMMAND_COMMAND_VALUES_H
 #define QUORUM_COMMAND_COMMAND_VALUES_H
@@ -42,6 +42,11 @@ MUST_CHECK bool command_take_values(const struct command_context *context);
 
 /* Applies the rules to a key that is not among the arguments. False as command_spend. */
 MUST_CHECK bool command_take_value(const struct command_context *context, const struct item *item);
+
+/* Applies the rules to a block of such a key, if a write changes it. False as command_spend. */
+struct block_use;
+MUST_CHECK bool command_take_block(const struct command_context *context,
+                                   const struct block_use *block);
 
 /* Whether a command may change a value without deleting its key. */
 bool command_may_change_values(const struct command_context *context);

@@ -481,7 +481,7 @@ static void run_handler(struct command_context *context)
 static __attribute__((noinline)) void run_with_cold_values(struct command_context *context)
 {
     const bool was_allowed = keyspace_allow_waits(context->keyspace, true);
-    if (command_take_values(context)) {
+    if (context->meter->is_piece || command_take_values(context)) {
         run_handler(context);
     }
     if (context->meter->script == NULL) {
@@ -508,10 +508,11 @@ void command_run(struct command_context *context)
     const size_t longest = reply->longest;
     const uint64_t steps = keyspace_steps(context->keyspace);
     const uint64_t price = command_price(context->command, context->arguments_count);
-    if (command_spend(context, context->command->id == COMMAND_XDEL
-                                   ? command_calibrate(context, price, 2)
-                                   : price) &&
-        has_room_to_unpack(context) && (!context->is_in_script || pay_for_arguments(context))) {
+    command_charge(context, context->command->id == COMMAND_XDEL
+                                ? command_calibrate(context, price, 2)
+                                : price);
+    if (meter->is_piece || (command_spend(context, 0) && has_room_to_unpack(context) &&
+                            (!context->is_in_script || pay_for_arguments(context)))) {
         if (keyspace_has_stubs(context->keyspace) ||
             keyspace_budgets(context->keyspace)->data_bytes_max != 0) {
             run_with_cold_values(context);

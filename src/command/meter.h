@@ -70,6 +70,8 @@ struct meter {
     bool is_overrun;           /* memory is so short that free_bytes does not apply */
     bool may_unpack_all; /* the transaction was checked as a whole, and must not fail in part */
     bool has_refused;    /* a budget has stopped a command */
+    /* Other shards run their pieces of the command in any case, so only its handler may refuse. */
+    bool is_piece;
     bool escapes_without_room; /* see lock_limits_divert_scripts */
     enum meter_refusal refusal;
     /* For command_values.h. values_bytes_max is 0 if its rules do not apply. */

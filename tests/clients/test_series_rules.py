@@ -157,6 +157,48 @@ def test_late_samples_of_madd_are_metered(cluster: Cluster, client: Client) -> N
     assert client("TS.RANGE", destination, 0, 0) == client("TS.RANGE", source, 0, NOW - 1, "AGGREGATION", "sum", NOW)
 
 
+@pytest.mark.parametrize("form", ["plain", "spread"])
+@pytest.mark.parametrize("stride", [1, 750], ids=["alternating", "grouped"])
+def test_the_pieces_of_madd_are_metered(cluster: Cluster, client: Client, form: str, stride: int) -> None:
+    keys = [create(client, cluster.key_in(i), 1500) for i in (1, 2)]
+    late = [(keys[i // stride % 2], i, 5) for i in range(1500)]
+    steps = client.ask("CONFIG", "GET", "command-max-steps")[1]
+    client.ask("CONFIG", "SET", "command-max-steps", 1_000_000)
+    replies = run_as(cluster, form, "TS.MADD", *itertools.chain(*late))
+    client.ask("CONFIG", "SET", "command-max-steps", steps)
+    stored = [time for key in keys for time, _ in client("TS.RANGE", key, "-", "+", "FILTER_BY_VALUE", 5, 5)]
+    assert 0 < len(stored) < len(late) == len(replies)
+    assert all(reply == i if i in stored else "send this sample again" in reply for i, reply in enumerate(replies))
+
+
+def test_madd_follows_the_rules_of_two_shards(cluster: Cluster, client: Client) -> None:
+    for tag in "ab":
+        client.ask(*rule(create(client, f"{{{tag}}}"), create(client, f"{{{tag}}}sums")))
+    for number, form in enumerate(FORMS):
+        time = NOW + 10 * number
+        assert run_as(cluster, form, "TS.MADD", "{a}", time, 1, "{b}", time, 1) == [time, time]
+    assert samples(client, "{a}sums") == samples(client, "{b}sums") == [(10 * i, 1) for i in range(len(FORMS) - 1)]
+
+
+@pytest.mark.parametrize("shard", [1, 2], ids=["near", "far"])
+def test_events_do_not_depend_on_the_place_of_a_partner(cluster: Cluster, client: Client, shard: int) -> None:
+    source, destination = create(client, cluster.key_in(1, "source")), create(client, cluster.key_in(shard, "sums"))
+    client.pipeline([rule(source, destination), ("TS.ADD", source, NOW, 1)])
+    client.ask("CONFIG", "SET", "notify-keyspace-events", "Edm$")
+    subscriber = cluster.client()
+    subscriber.ask("PSUBSCRIBE", "__keyevent@0__:*")
+    events = (message[2].split(b":", 1)[1] for message in iter(subscriber.read, None))
+    run_as(cluster, "plain", "TS.ADD", source, NOW + 10, 1)
+    pair = [next(events), next(events)]
+    is_one_log = shard == 1 or len(cluster.shards) == 1  # Events of different shards have no order.
+    assert (pair if is_one_log else sorted(pair)) == [b"ts.add", b"ts.add:dest"]
+    client.ask("DEL", source)
+    run_as(cluster, "plain", "TS.GET", destination, "LATEST")
+    client.ask("SET", destination, 1)
+    assert next(events) == b"set"
+    client.ask("CONFIG", "SET", "notify-keyspace-events", "")
+
+
 @SIZES
 def test_linked_series_keep_their_names(cluster: Cluster, client: Client, history: int) -> None:
     source, destination = link(cluster, client, history)

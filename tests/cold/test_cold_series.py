@@ -224,6 +224,44 @@ def test_results_equal_those_of_a_node_without_maxdata(new_cluster, build):
                     assert node.ask(*command) == reference.ask(*command), command
 
 
+def distant_key(cluster: Cluster) -> str:
+    return cluster.key_in(home(cluster).shard + 1, "source")
+
+
+def test_a_late_sample_reaches_a_cold_destination_on_another_shard(new_cluster):
+    cluster = new_cluster(1, ALL_COLD)
+    filled(cluster)
+    source = distant_key(cluster)
+    with cluster.client() as client:
+        add(client, 0, 3000, source)
+        client.ask("TS.CREATERULE", source, KEY, "AGGREGATION", "count", GAP)
+        for command, number, count in (("TS.ADD", source, at(500) + 1, 1), 500, 2), (("TS.MADD", source, at(900) + 1, 1), 900, 2), \
+                (("TS.DEL", source, at(500), at(500)), 500, 1):
+            for node in cluster.nodes:
+                if figure(node, "cold_stream_nodes") + figure(node, "hot_value_memory") > 0:
+                    await_cold(node, AHEAD_BYTES)
+            client.ask(*command)
+            assert parsed(client.ask("TS.RANGE", KEY, number * GAP, number * GAP)) == [(number * GAP, count)]
+    assert [figure(node, "cold_blocking_reads") for node in cluster.nodes] == [0] * len(cluster.nodes)
+
+
+@pytest.mark.long
+def test_the_chunks_of_a_destination_count_for_the_memory(new_cluster):
+    cluster = new_cluster(1)
+    filled(cluster, MANY)
+    with cluster.client() as client:
+        for source in "{t}source", distant_key(cluster):
+            client.ask("TS.CREATE", source)
+            client.ask("TS.CREATERULE", source, KEY, "AGGREGATION", "count", GAP)
+            appends = [word for number in range(0, MANY, 300) for word in (source, at(number), 1)]
+            reply = client("TS.MADD", *appends)
+            refusal = reply if isinstance(reply, Error) else reply[-1]
+            assert str(refusal).startswith("OOM with maxdata"), source
+            stored = 0 if isinstance(reply, Error) else sum(isinstance(each, int) for each in reply)
+            assert len(client.ask("TS.RANGE", source, "-", "+")) == stored
+            client.ask("DEL", source)
+
+
 def test_an_undone_script_leaves_the_series_as_it_was(new_cluster):
     cluster = new_cluster(1, [*ALL_COLD, "--command-max-steps=3000000"])
     node = filled(cluster)

@@ -72,6 +72,8 @@ static bool is_refusal_of_values(struct slice reply)
         "-ERR TSDB: Timestamp is older than retention",
         "-ERR TSDB: Error at upsert",
         "-ERR TSDB: When a series has compactions",
+        "-ERR TSDB: a series with a compaction rule cannot be renamed",
+        "-ERR TSDB: the other series of a compaction rule is on another shard",
         "-TSDB: timestamp must be equal to or higher",
     };
     for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++) {

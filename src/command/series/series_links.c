@@ -4,6 +4,8 @@
 #include "base/hash_slot.h"
 #include "command/acl/acl_user.h"
 #include "command/command_events.h"
+#include "command/command_values.h"
+#include "command/series/series_reach.h"
 #include "command/series/series_support.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -62,7 +64,7 @@ static enum link find_partner(struct command_context *context, struct slice key,
     /* A reply depends on the partner, so client tracking has to hear of that lookup. */
     const struct item *item =
         context->command->class == COMMAND_CLASS_READ
-            ? keyspace_lookup_read(context->keyspace, context->database, name, KEYSPACE_UNTOUCHED)
+            ? keyspace_peek_tracked(context->keyspace, context->database, name)
             : keyspace_peek(context->keyspace, context->database, name);
     return series_open_item(context->keyspace, item, out) ? LINK_LIVE : LINK_STALE;
 }
@@ -219,15 +221,43 @@ void series_put_head(struct buf *changes, struct slice key, struct slice head, c
     put_change(changes, key, event, head, &(struct compactions){0});
 }
 
+static struct series_edit get_edit(struct bytes_reader *edits)
+{
+    struct series_edit edit = {.from = (int64_t)bytes_get_u64(edits)};
+    edit.to = (int64_t)bytes_get_u64(edits);
+    edit.has_value = bytes_get_u8(edits) != 0;
+    edit.value = bytes_get_double(edits);
+    return edit;
+}
+
+static bool take_block(void *context, const struct block_use *block)
+{
+    return command_take_block(context, block);
+}
+
+bool series_admit_changes(struct command_context *context, struct slice changes)
+{
+    for (struct bytes_reader rest = bytes_reader_of(changes); bytes_left(&rest) > 0 && !rest.bad;) {
+        const struct slice key = bytes_get_slice(&rest);
+        struct bytes_reader change = bytes_reader_of(bytes_get_slice(&rest));
+        (void)bytes_get_slice(&change);
+        (void)bytes_get_slice(&change);
+        for (struct series series; bytes_left(&change) >= EDIT_BYTES &&
+                                   keyspace_weighs_parts(context->keyspace) &&
+                                   peek_series(context, context->database, key, &series);) {
+            const struct series_edit edit = get_edit(&change);
+            series_reach_edit(key, &series, &edit, &(struct block_visitor){take_block, context});
+        }
+    }
+    return !command_is_stopped(context);
+}
+
 static void apply_edits(const struct command_context *context, struct container *container,
                         struct bytes_reader *edits)
 {
     for (struct series series;
          bytes_left(edits) >= EDIT_BYTES && series_open(container, &series);) {
-        struct series_edit edit = {.from = (int64_t)bytes_get_u64(edits)};
-        edit.to = (int64_t)bytes_get_u64(edits);
-        edit.has_value = bytes_get_u8(edits) != 0;
-        edit.value = bytes_get_double(edits);
+        const struct series_edit edit = get_edit(edits);
         if (!edit.has_value ||
             (edit.from >= series_horizon(&series) && chunk_index_has_room(container))) {
             command_charge(context, series_edit_steps(&series, &edit));
@@ -236,7 +266,8 @@ static void apply_edits(const struct command_context *context, struct container 
     }
 }
 
-void series_apply_change(struct command_context *context, struct slice key, struct slice change)
+/* It does nothing unless the key has a series. */
+static void apply_change(struct command_context *context, struct slice key, struct slice change)
 {
     struct bytes_reader reader = bytes_reader_of(change);
     const struct slice event = bytes_get_slice(&reader);
@@ -271,8 +302,8 @@ void series_make_changes(struct command_context *context, struct slice changes)
         buf_append_slice(&context->link_piece->changes, changes);
         return;
     }
-    for (struct bytes_reader rest = bytes_reader_of(changes); bytes_left(&rest) > 0;) {
+    for (struct bytes_reader rest = bytes_reader_of(changes); bytes_left(&rest) > 0 && !rest.bad;) {
         const struct slice key = bytes_get_slice(&rest);
-        series_apply_change(context, key, bytes_get_slice(&rest));
+        apply_change(context, key, bytes_get_slice(&rest));
     }
 }

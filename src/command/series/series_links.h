@@ -59,8 +59,9 @@ void series_put_head(struct buf *changes, struct slice key, struct slice head, c
 /* Applies a list of changes, or adds it to context->link_piece if there is one. */
 void series_make_changes(struct command_context *context, struct slice changes);
 
-/* Applies one change. It does nothing unless the key has a series. */
-void series_apply_change(struct command_context *context, struct slice key, struct slice change);
+/* Applies the rules of command/command_values.h to the chunks that a list of changes will rewrite.
+ * False as command_spend. */
+MUST_CHECK bool series_admit_changes(struct command_context *context, struct slice changes);
 
 /* ---- Partners that the keyspace may lack ---- */
 

@@ -129,6 +129,12 @@ static void visit_edit(struct reach *reach, const struct series_edit *edit)
     }
 }
 
+void series_reach_edit(struct slice key, const struct series *series,
+                       const struct series_edit *edit, const struct block_visitor *visitor)
+{
+    visit_edit(&(struct reach){key, series, visitor, false}, edit);
+}
+
 /* A rule computes the buckets at the ends of an edit again, and writes them to its destination. */
 static void visit_rule(const struct command_context *context, struct reach *reach,
                        const struct rule *rule, const struct series_edit *edit)

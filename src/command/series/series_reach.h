@@ -14,6 +14,10 @@
 bool series_reach_range(struct slice key, const struct series *series,
                         const struct series_range *range, const struct block_visitor *visitor);
 
+/* Visits the chunks that an edit needs, apart from those for rules. */
+void series_reach_edit(struct slice key, const struct series *series,
+                       const struct series_edit *edit, const struct block_visitor *visitor);
+
 /* The function visit_blocks of the type's descriptor. */
 void series_reach(const struct command_context *context, uint32_t key,
                   const struct container *container, const struct block_visitor *visitor);

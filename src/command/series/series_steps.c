@@ -80,7 +80,7 @@ bool command_meets_links(const struct command_context *context)
  *     KIND     FOLLOWED BY              REPLY
  *     HEAD     a slice key              the head; nil without a key; 0 for another type
  *     COMMAND  link_piece.partners      that of the command, and then any changes as a string
- *     CHANGE   a slice key, a change    OK
+ *     CHANGE   a list of one change     OK, or the refusal by a rule of command_values.h
  */
 
 enum step_kind { STEP_HEAD, STEP_COMMAND, STEP_CHANGE };
@@ -120,6 +120,36 @@ static void run_with_partners(struct command_context *context, struct slice part
     buf_deinit(&piece.changes);
 }
 
+static void handle_change(struct command_context *context)
+{
+    const struct slice changes = buf_slice(&context->link_piece->changes);
+    context->link_piece = NULL;
+    if (series_admit_changes(context, changes)) {
+        series_make_changes(context, changes);
+        reply_ok(context->reply);
+    }
+}
+
+/* The change runs as a command, so that its shard pauses while it waits for a cold chunk. */
+static void run_change(const struct command_context *whole, struct slice changes)
+{
+    struct link_piece piece = {0};
+    struct command command = *whole->command;
+    struct command_context run = *whole;
+    buf_append_slice(&piece.changes, changes);
+    command.handler = handle_change;
+    run.command = &command;
+    run.link_piece = &piece;
+    if (run.meter == NULL) {
+        command_run(&run);
+    } else {
+        run.meter->is_piece = true;
+        command_run(&run);
+        run.meter->is_piece = false;
+    }
+    buf_deinit(&piece.changes);
+}
+
 void link_step_run(struct command_context *context, struct slice step)
 {
     if (step.size == 0) {
@@ -128,15 +158,13 @@ void link_step_run(struct command_context *context, struct slice step)
     }
     struct bytes_reader reader = bytes_reader_of(step);
     const uint8_t kind = bytes_get_u8(&reader);
-    const struct slice key = kind == STEP_COMMAND ? slice_of(NULL, 0) : bytes_get_slice(&reader);
-    const struct slice rest = bytes_get_bytes(&reader, bytes_left(&reader));
+    const struct slice rest = slice_of(step.bytes + 1, step.size - 1);
     if (kind == STEP_COMMAND) {
         run_with_partners(context, rest);
     } else if (kind == STEP_CHANGE && context->command->class == COMMAND_CLASS_WRITE) {
-        series_apply_change(context, key, rest);
-        reply_ok(context->reply);
+        run_change(context, rest);
     } else {
-        reply_head(context, key);
+        reply_head(context, bytes_get_slice(&reader));
     }
 }
 
@@ -166,7 +194,9 @@ static void run_on_key(const struct stepper *stepper, struct slice key, struct s
     run.is_in_script = false;
     bytes_put_u8(&step, is_change ? STEP_CHANGE : STEP_HEAD);
     bytes_put_slice(&step, key);
-    buf_append_slice(&step, change);
+    if (is_change) {
+        bytes_put_slice(&step, change);
+    }
     stepper->host->run(stepper->host->context, &run, buf_slice(&step), is_change);
     buf_deinit(&step);
 }

@@ -4,6 +4,7 @@
 #include "command/command_handlers.h"
 #include "command/command_links.h"
 #include "command/command_undo.h"
+#include "command/command_values.h"
 #include "command/series/series_links.h"
 #include "command/series/series_options.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -72,7 +73,9 @@ static bool plan_rules(struct series_write *write)
     series_encode_head(&changed, &write->head);
     buf_deinit(&rules);
     series_cursor_deinit(&edited);
-    return link != LINK_FAILED;
+    return link != LINK_FAILED &&
+           (write->context->link_piece != NULL ||
+            series_admit_changes(write->context, buf_slice(&write->compactions)));
 }
 
 /* A Redis replica runs the rules itself, so it gets the command, with the time that * stood for. Of
@@ -95,7 +98,7 @@ static void tell_write(const struct series_write *write, const struct container 
 }
 
 /* Applies the edit and its compactions. False: it has replied with an error, or is stopped. */
-static bool run_write(struct series_write *write)
+static bool run_write(struct series_write *write, const char *event)
 {
     struct command_context *context = write->context;
     if (command_is_stopped(context) ||
@@ -114,6 +117,7 @@ static bool run_write(struct series_write *write)
         tell_write(write, container);
     }
     (void)keyspace_change_end(&change);
+    command_notify(context, NOTIFY_MODULE, event, write->key);
     series_make_changes(context, buf_slice(&write->compactions));
     return true;
 }
@@ -195,8 +199,7 @@ static void add_sample(struct series_write *write, struct sample sample,
     if (series_require(context,
                        series->container == NULL || chunk_index_has_room(series->container),
                        "the series is full: delete samples, or set a shorter RETENTION") &&
-        run_write(write)) {
-        command_notify(context, NOTIFY_MODULE, event, write->key);
+        run_write(write, event)) {
         reply_integer(context->reply, sample.time);
     }
 }
@@ -262,14 +265,18 @@ void handle_ts_add(struct command_context *context)
 /* The earlier samples are stored, so the command as a whole must not fail. A script is undone. */
 static void refuse_samples_from(struct command_context *context, uint32_t at, size_t reply_start)
 {
-    if (at == 1 || context->is_in_script || context->meter->refusal != METER_NO_STEPS) {
+    const enum meter_refusal refusal = context->meter->refusal;
+    if ((at == 1 && !context->meter->is_piece) || context->is_in_script ||
+        refusal == METER_ABANDONED) {
         return;
     }
     context->meter->refusal = METER_ALLOWS;
     buf_truncate(context->reply->out, reply_start);
     for (; at < context->arguments_count; at += 3) {
         reply_error(context->reply,
-                    "ERR the work exceeds command-max-steps: send this sample again");
+                    refusal == METER_NO_STEPS
+                        ? "ERR the work exceeds command-max-steps: send this sample again"
+                        : command_values_error(refusal));
     }
 }
 
@@ -378,8 +385,7 @@ void handle_ts_del(struct command_context *context)
         const uint64_t count = series_cursor_count(&cursor, write.edit.from, write.edit.to);
         if (count == 0) {
             reply_integer(context->reply, 0);
-        } else if (run_write(&write)) {
-            command_notify(context, NOTIFY_MODULE, "ts.del", write.key);
+        } else if (run_write(&write, "ts.del")) {
             reply_integer(context->reply, (int64_t)count);
         }
     }

@@ -9,6 +9,13 @@ const struct item *keyspace_peek(struct keyspace *keyspace, uint32_t database, s
     return item == NULL || keyspace_is_due(keyspace, item) ? NULL : item;
 }
 
+const struct item *keyspace_peek_tracked(struct keyspace *keyspace, uint32_t database,
+                                         struct slice key)
+{
+    keyspace_tell(keyspace, KEYSPACE_FOUND, &(struct spot){.number = database, .key = key});
+    return keyspace_peek(keyspace, database, key);
+}
+
 const struct item *keyspace_peek_stored(struct keyspace *keyspace, uint32_t database,
                                         struct slice key)
 {

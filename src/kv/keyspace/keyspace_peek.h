@@ -8,7 +8,12 @@
  * no hit, miss or access, and no listener hears of it. */
 const struct item *keyspace_peek(struct keyspace *keyspace, uint32_t database, struct slice key);
 
-/* The same, but it also finds a key that is due and has not been removed yet. */
+/* The same, but the listener hears KEYSPACE_FOUND even for an absent key. So client tracking notes
+ * the key, and no keymiss event arises. */
+const struct item *keyspace_peek_tracked(struct keyspace *keyspace, uint32_t database,
+                                         struct slice key);
+
+/* As keyspace_peek, but it also finds a key that is due and has not been removed yet. */
 const struct item *keyspace_peek_stored(struct keyspace *keyspace, uint32_t database,
                                         struct slice key);
 

@@ -213,6 +213,11 @@ bool run_may_be_piece(const struct command *command)
             command_replaces_database(command));
 }
 
+bool run_meters_piece(const struct command *command)
+{
+    return run_may_be_piece(command) && command_has(command, TRAIT_FOLLOWS_LINKS);
+}
+
 struct applied_command run_make_part(const struct applied_command *whole,
                                      const struct command *command,
                                      const struct command_arguments *arguments, struct meter *meter)
@@ -231,10 +236,10 @@ struct applied_command run_make_part(const struct applied_command *whole,
         part.run.lacks_replicas |= whole->run.lacks_replicas;
         part.run.is_disk_low |= whole->run.is_disk_low;
         part.run.locks_all_shards = whole->run.locks_all_shards;
-        /* A TS.MADD that can follow links is never a piece, and its work has no other bound. */
-        const bool follows_links =
-            part.run.may_escape && command != NULL && command_has(command, TRAIT_FOLLOWS_LINKS);
-        part.run.meter = run_may_be_piece(command) && !follows_links ? NULL : part.run.meter;
+        part.run.meter = run_may_be_piece(command) && !run_meters_piece(command) ? NULL : meter;
+        if (meter != NULL) { /* A command that may escape is whole. */
+            meter->is_piece = run_meters_piece(command) && !part.run.may_escape;
+        }
     }
     return part;
 }

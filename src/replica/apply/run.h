@@ -61,4 +61,7 @@ bool run_part(struct replica *replica, const struct applied_command *whole,
  * this piece alone. */
 bool run_may_be_piece(const struct command *command);
 
+/* Whether a piece needs a meter, because its size does not bound its work: see meter.is_piece. */
+bool run_meters_piece(const struct command *command);
+
 #endif

@@ -51,6 +51,7 @@ struct applied_call {
     struct call_answer answer;
     bool is_bounded;
     uint64_t steps;
+    uint64_t piece_steps; /* Metered pieces share one budget, because each may have only one key. */
     /* These two are equal on all nodes unless the replies may differ, or are cut. */
     uint64_t read_steps;
     uint64_t reply_bytes;
@@ -67,10 +68,11 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     /* The origin has checked the permissions for a piece, which therefore names no user. */
     const bool is_shared = (applied->entry.call.flags & CALL_IS_SHARED) != 0;
     const bool is_split = replica->arguments.names_user && replica->arguments.user.size == 0;
-    const bool is_piece = is_shared && is_split && run_may_be_piece(command);
+    const bool is_piece = (applied->entry.call.flags & CALL_IS_UNMETERED) != 0 ||
+                          (is_shared && is_split && run_may_be_piece(command));
     /* A shared lock may also cover single-shard transactions, which can still be refused. */
     replica->metering->is_share = call_is_share(&applied->entry.call) && (!is_shared || is_split);
-    bool is_metered = (applied->entry.call.flags & CALL_IS_UNMETERED) == 0 && !is_piece;
+    const bool is_metered = !is_piece || run_meters_piece(command);
     struct applied_command run = {
         .run = run_context(command, &replica->arguments,
                            is_metered ? metering_begin(replica, &meter) : NULL, &applied->reply),
@@ -78,6 +80,8 @@ static void run_command(struct replica *replica, struct applied_call *applied,
         .done_index = shards_token(replica, applied->answer.index),
         .is_call = true,
         .is_own_call = applied->is_own};
+    meter.is_piece = is_piece && is_metered;
+    const uint64_t earlier_steps = meter.steps = meter.is_piece ? applied->piece_steps : 0;
     const struct lock *holder = replica->calls->locks.holder;
     const size_t trace_size = buf_size(&replica->calls->trace);
     run.run.is_forwarded = !replica->arguments.is_for_shard ||
@@ -112,7 +116,8 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     applied->may_differ |= (is_read && !is_alike) || run.run.may_differ ||
                            replica->retries->may_differ || replica->metering->has_asked_room;
     run_end(replica, &run);
-    *(is_read ? &applied->read_steps : &applied->steps) += meter.steps;
+    *(is_read ? &applied->read_steps : &applied->steps) += meter.steps - earlier_steps;
+    applied->piece_steps = meter.is_piece ? meter.steps : applied->piece_steps;
     applied->answer.token = run.done_index;
     if (applied->answer.has_escaped) {
         buf_truncate(applied->reply.out, begin);
@@ -226,7 +231,7 @@ static void run_parts(struct replica *replica, struct applied_call *applied,
         own.entry.call.reply_bytes_max = part.reply_bytes_max;
         own.entry.call.commands = bytes_get_bytes(&commands, part.commands_bytes);
         own.reply = reply_for(replica, &own.entry.call);
-        own.steps = own.read_steps = own.reply_bytes = 0;
+        own.steps = own.piece_steps = own.read_steps = own.reply_bytes = 0;
         own.may_differ = false;
         own.answer.is_cut = own.answer.is_over_budget = own.answer.has_escaped = false;
         run_commands(replica, &own);

@@ -8,6 +8,7 @@
 #include "command/search/ft_define.h"
 #include "command/series/label_merge.h"
 #include "replica/lend/lend_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "wire/reply_reader.h"
 
 /* ---- A piece for each key ---- */
@@ -163,9 +164,11 @@ void lend_run_in_pieces(struct lend_scratch *scratch, const struct command_conte
 
 /* ---- Steps ---- */
 
+/* With maxdata, a change needs a trial too. A refusal by its shard refuses the whole pass. */
 static void run_step(void *context, struct command_context *run, struct slice step, bool is_certain)
 {
-    lend_route_step(context, run, step, is_certain);
+    struct lend_scratch *scratch = context;
+    lend_route_step(scratch, run, step, is_certain && cold_limit_maxdata(scratch->replica) == 0);
 }
 
 /* A late sample may have to aggregate a large bucket again, so the pieces of TS.MADD are metered.

@@ -135,6 +135,20 @@ UNIT_TEST(forward_shared, commands_pass_an_undecided_transaction_through_its_hom
     forward_lab_close();
 }
 
+/* The lock at the home does not hold up the rule, which has its destination on the same shard. */
+UNIT_TEST(forward_shared, a_decision_notices_a_rule_that_was_created_after_the_lock)
+{
+    forward_lab_open(1);
+    struct lab_client *other = shard_lab_client(0);
+    forward_lab_expect(other, "TS.CREATE b;TS.CREATE {b}sums;TS.CREATE c", "+OK +OK +OK");
+    struct lab_client *first = hold_shared_lock("TS.MADD b 1 5 c 1 1 b 11 1");
+    forward_lab_expect(other, "TS.CREATERULE b {b}sums AGGREGATION sum 10", "+OK");
+    forward_lab_heal();
+    expect_heard(first, 2000, "*3\r\n:1\r\n:1\r\n:11\r\n");
+    forward_lab_expect(other, "TS.GET {b}sums", "*2 :0 +5");
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_shared, the_transaction_of_a_cluster_client_joins_a_shared_lock)
 {
     forward_lab_open(1);
