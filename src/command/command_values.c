@@ -486,14 +486,12 @@ bool command_take_value(const struct command_context *context, const struct item
 
 bool command_take_block(const struct command_context *context, const struct block_use *block)
 {
+    /* A trial repeats the changes of earlier rounds without limits, but they have to count. */
+    (void)count_block(&(struct part_use){.context = context, .alters = true}, block);
     if (!is_limited(context) || !block->is_changed) {
         return true;
     }
-    if (context->meter->keeps_values) {
-        return refuse(context, METER_NO_DISK);
-    }
-    return count_block(&(struct part_use){.context = context, .alters = true}, block) &&
-           fits(context, 0);
+    return context->meter->keeps_values ? refuse(context, METER_NO_DISK) : fits(context, 0);
 }
 
 /* Applies the rule of time, and counts the parts that a command changes for the rule of memory. */

@@ -248,15 +248,18 @@ def test_a_late_sample_reaches_a_cold_destination_on_another_shard(new_cluster):
 @pytest.mark.long
 def test_the_chunks_of_a_destination_count_for_the_memory(new_cluster):
     cluster = new_cluster(1)
-    filled(cluster, MANY)
+    node = filled(cluster, MANY)
+    node.wrapper = ["prlimit", f"--data={112 << 20}"]
+    node.restart()
     with cluster.client() as client:
+        eventually("the node serves", lambda: client.ask("TS.GET", KEY))
         for source in "{t}source", distant_key(cluster):
             client.ask("TS.CREATE", source)
             client.ask("TS.CREATERULE", source, KEY, "AGGREGATION", "count", GAP)
             appends = [word for number in range(0, MANY, 300) for word in (source, at(number), 1)]
             reply = client("TS.MADD", *appends)
             refusal = reply if isinstance(reply, Error) else reply[-1]
-            assert str(refusal).startswith("OOM with maxdata"), source
+            assert str(refusal).startswith("OOM with maxdata"), (source, refusal)
             stored = 0 if isinstance(reply, Error) else sum(isinstance(each, int) for each in reply)
             assert len(client.ask("TS.RANGE", source, "-", "+")) == stored
             client.ask("DEL", source)

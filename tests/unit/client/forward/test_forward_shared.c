@@ -135,17 +135,21 @@ UNIT_TEST(forward_shared, commands_pass_an_undecided_transaction_through_its_hom
     forward_lab_close();
 }
 
-/* The lock at the home does not hold up the rule, which has its destination on the same shard. */
+/* The lock at the home does not hold up the rule. A piece names no user, so it would write the
+ * destination without permission. */
 UNIT_TEST(forward_shared, a_decision_notices_a_rule_that_was_created_after_the_lock)
 {
     forward_lab_open(1);
     struct lab_client *other = shard_lab_client(0);
     forward_lab_expect(other, "TS.CREATE b;TS.CREATE {b}sums;TS.CREATE c", "+OK +OK +OK");
+    forward_lab_expect(other, "ACL SETUSER sensor on nopass ~b ~c +@all", "+OK");
+    shard_lab_run(500);
+    forward_lab_expect(shard_lab_client(2), "AUTH sensor any", "+OK");
     struct lab_client *first = hold_shared_lock("TS.MADD b 1 5 c 1 1 b 11 1");
     forward_lab_expect(other, "TS.CREATERULE b {b}sums AGGREGATION sum 10", "+OK");
     forward_lab_heal();
-    expect_heard(first, 2000, "*3\r\n:1\r\n:1\r\n:11\r\n");
-    forward_lab_expect(other, "TS.GET {b}sums", "*2 :0 +5");
+    expect_heard(first, 2000, "*3\r\n-NOPERM");
+    forward_lab_expect(other, "TS.GET {b}sums;TS.GET c", "*0 *2 :1 +1");
     forward_lab_close();
 }
 
