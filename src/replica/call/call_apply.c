@@ -165,16 +165,6 @@ static const struct command *resolve(const struct replica *replica, struct reply
     return command;
 }
 
-static void raise_token(struct replica *replica, const struct applied_call *applied)
-{
-    struct shard_state *state = &replica->shards->state;
-    uint64_t offset = minus_u64(applied->entry.call.token, applied->answer.index);
-    if (offset > state->token_offset) {
-        state->token_offset = offset;
-        replica->calls->has_new_token = true;
-    }
-}
-
 static void run_commands(struct replica *replica, struct applied_call *applied)
 {
     struct bytes_reader reader = bytes_reader_of(applied->entry.call.commands);
@@ -259,7 +249,12 @@ static void run_share(struct replica *replica, struct applied_call *applied)
         .is_spare = !applied->is_own};
     buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
     replica->calls->applied_client = call->client;
-    raise_token(replica, applied);
+    struct shard_state *state = &replica->shards->state;
+    uint64_t offset = minus_u64(applied->entry.call.token, applied->answer.index);
+    if (offset > state->token_offset) {
+        state->token_offset = offset;
+        replica->calls->has_new_token = true;
+    }
     applied->answer.token = shards_token(replica, applied->answer.index);
     if (applied->entry.call.effects.size > 0 && !replica->quarantine->is_skipping) {
         applied->steps += lend_apply(replica, applied->entry.call.effects);
