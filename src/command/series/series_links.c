@@ -278,7 +278,9 @@ bool series_admit_changes(struct command_context *context, struct slice changes)
                                    keyspace_weighs_parts(context->keyspace) &&
                                    peek_series(context, context->database, key, &series);) {
             const struct series_edit edit = get_edit(&change);
-            series_reach_edit(key, &series, &edit, &(struct block_visitor){take_block, context});
+            uint32_t looks_left = UINT32_MAX; /* An edit has only two ends. */
+            series_reach_edit(key, &series, &edit,
+                              &(struct block_visitor){take_block, context, &looks_left, true});
         }
     }
     return !command_is_stopped(context);

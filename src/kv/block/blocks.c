@@ -301,7 +301,9 @@ static struct container *open_pack(struct container_pack *pack, uint64_t hash_se
 static struct container *close_to_pack(struct container *container)
 {
     const struct slice bytes = blocks_get(container, 0);
-    if (blocks_end(container) != 1 || bytes.size > BLOCKS_PACK_BYTES_MAX) {
+    /* Each change copies a pack twice, which would be most of the work of appending a sample. */
+    const size_t size_max = container->type == VALUE_TYPE_SERIES ? 256 : BLOCKS_PACK_BYTES_MAX;
+    if (blocks_end(container) != 1 || bytes.size > size_max) {
         return container;
     }
     struct container_pack *pack = cell_alloc(cell_size(sizeof(*pack) + bytes.size));
