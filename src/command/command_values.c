@@ -376,32 +376,6 @@ bool command_changes_droppable(const struct command_context *context)
 
 /* ---- The rules ---- */
 
-const char *command_values_error(enum meter_refusal refusal)
-{
-    if (refusal == METER_NO_DISK) {
-        return "DISKFULL with maxdata, a changed value needs disk space, and too little is free. "
-               "Nothing was changed: free up space, or delete keys";
-    }
-    if (refusal == METER_LONG_RANGE) {
-        return "OOM with maxdata, the stream entries that one command reads do not fit into "
-               "memory. Nothing was changed: read them in parts, with COUNT";
-    }
-    if (refusal == METER_NO_GROWTH) {
-        return "OOM the added data exceeds command-max-growth. Nothing was changed: write in "
-               "parts, or raise that option";
-    }
-    if (refusal == METER_NO_MEMORY) {
-        return "OOM with maxdata, the values that one command, transaction or script uses and "
-               "changes do not fit into memory. Nothing was changed: split it, or retry if a "
-               "transaction across shards has reserved the memory";
-    }
-    return refusal == METER_NO_STEPS
-               ? "ERR with maxdata, the undeclared keys of a script or SORT exceed "
-                 "command-max-steps. Nothing was changed: declare them, or raise that option"
-               : "OOM with maxdata, the values that one command, transaction or script uses and "
-                 "changes do not fit into memory. Nothing was changed: split it";
-}
-
 static bool refuse(const struct command_context *context, enum meter_refusal refusal)
 {
     if (keyspace_level(context->keyspace) >= LEVEL_WHOLE_TRANSACTIONS) {

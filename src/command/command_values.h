@@ -81,7 +81,8 @@ static inline bool command_lacked_room(enum meter_refusal refusal)
 /* Records such a refusal in meter.values_refusal, if it has to undo the transaction. */
 void command_note_refusal(const struct command_context *context, enum meter_refusal refusal);
 
-/* The error for a whole script or transaction that a rule has refused. */
+/* The error for a whole script or transaction that a rule has refused. It is in meter.c, with
+ * the texts of the other refusals. */
 const char *command_values_error(enum meter_refusal refusal);
 
 /* Frees what a meter has kept for the rule of time. */

@@ -139,12 +139,15 @@ uint64_t series_range_run(const struct command_context *context, const struct se
                           const struct series_range *range, const struct series_edit *latest,
                           struct row_sink sink)
 {
-    struct range_walk walk = {.range = range,
-                              .cursor = {context, series, &range->filter,
-                                         latest != NULL && latest->has_value ? latest : NULL},
-                              .sink = sink,
-                              .from = range->from,
-                              .to = range->to};
+    struct range_walk walk = {
+        .range = range,
+        .cursor = {.context = context,
+                   .series = series,
+                   .filter = &range->filter,
+                   .edit = latest != NULL && latest->has_value ? latest : NULL},
+        .sink = sink,
+        .from = range->from,
+        .to = range->to};
     if (range->from <= range->to) {
         (range->aggregation.count > 0 ? walk_buckets : walk_samples)(&walk);
     }

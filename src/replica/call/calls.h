@@ -7,6 +7,7 @@
  *     call_send.c       when the origin sends them, and to which node
  *     call_serve.c      a node of the called shard proposes them, and sends the answers
  *     call_read.c       it answers reads, and granted locks, from its state
+ *     call_look.c       runs the reads of one call
  *     call_query.h      reads of indexes, which may take many turns
  *     call_apply.c      a call at its place in the log
  *     call_step.c       further locks, values and trials for a transaction that holds a lock

@@ -209,6 +209,17 @@ bool call_may_escape(const struct replica *replica, const struct call *call);
 bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
                       const struct call *call);
 
+/* ---- call_look.c ---- */
+
+/* Returns whether a read may run on this shard now. Otherwise, answer says why it may not. */
+bool call_look_is_admitted(struct replica *replica, const struct call *call,
+                           struct call_answer *answer);
+/* Runs a call's reads. The slices of answer point into calls->replies and calls->trace. */
+void call_look(struct replica *replica, const struct call *call, struct call_answer *answer);
+/* Runs each part of a call with CALL_HAS_PARTS. Without has_room, all parts get CALL_LATER. */
+void call_look_at_parts(struct replica *replica, const struct call *call, bool has_room,
+                        struct call_answer *answer);
+
 /* ---- call_read.c ---- */
 
 /* Copies a CALL_READ, a CALL_LOCK or a call with CALL_AWAITS, to answer it when its round is done,
