@@ -13,13 +13,12 @@ from contextlib import contextmanager
 import pytest
 
 from inputs import YEAR_2100_MS, aof, key, module, payload, rdb
-from lib.cluster import PATIENCE_SECONDS, Client, environment, wait_until
+from lib.cluster import Client, environment, wait_until
 from lib.resp import encode
 from test_import_files import Rig
 
 AGGREGATORS = "min max sum avg count first last range std.p std.s var.p var.s twa countnan countall".split()
 OPEN = [(100, 3.0), (120, 5.0)]
-REBALANCE = "run quorumctl rebalance"
 
 
 def bits_of(value):
@@ -271,14 +270,19 @@ def test_a_running_source_is_followed_and_its_options_are_named(rig):
 
 
 @pytest.mark.one_topology(3, "a rule spans shards")
-def test_changes_do_not_follow_a_rule_across_shards(rig):
-    source, destination = (rig.cluster.key_in(shard).encode() for shard in (1, 2))
-    rig.load(linked(source, destination))
+def test_changes_follow_a_rule_across_shards(rig):
+    source, destination, renamed = (rig.cluster.key_in(shard).encode() for shard in (1, 2, 0))
+    with following(rig, linked(source, destination), aof([b"TS.ADD", source, b"1500", b"100"])):
+        wait_until("the bucket closes", lambda: rig.client("TS.GET", destination) == [0, b"4"])
     rig.empty()
-    rig.load(linked(source, destination) + aof([b"TS.ADD", source, b"1500", b"1"]), 1, REBALANCE)
-    rig.empty()
-    with following(rig, linked(source, destination), b"") as (process, output):
-        assert process.wait(PATIENCE_SECONDS) == 1 and REBALANCE in output()
+    # These are several batches, and each has commands before and after the first one that crosses.
+    times = range(0, 30000, 10)
+    samples = [line for time in times for line in ([b"INCR", b"n%d" % (time % 3)], [b"TS.ADD", source, b"%d" % time, b"1"])]
+    rig.load(aof([b"TS.CREATE", source], [b"TS.CREATE", destination],
+                 [b"TS.CREATERULE", source, destination, b"AGGREGATION", b"sum", b"100"], *samples,
+                 [b"RENAME", source, renamed], [b"TS.ADD", renamed, b"30000", b"1"]))
+    assert samples_of(rig, destination) == [(time, 10) for time in times[::10]]
+    assert rig("MGET", "n0", "n1", "n2") == [b"1000"] * 3 and rig("DBSIZE") == 5
 
 
 @pytest.mark.one_topology(1, "only a cluster without shards has Redis replicas")

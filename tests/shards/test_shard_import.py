@@ -90,10 +90,16 @@ def test_files_are_spread_over_three_shards(new_cluster):
             run.expect(0, "not taken: 0")
         assert_equal([source], cluster)
 
-        before = contents(leaders(cluster))
-        ask(source, "RENAME a b")
+        ask(source, "RPUSH a early", "RENAME a b", "RPUSH b late", "SELECT 3", "COPY c a REPLACE", "INCR a", "DEL b c",
+            "SELECT 0", "SUNIONSTORE set:1 set:3 set:4 set:5", "LMOVE list:1 list:2 LEFT LEFT", "LPOP list:2")
         with importing(cluster, directory_of(source) / "appendonlydir", "--force") as run:
-            run.expect(1, '"RENAME" "a" "b"', "different shards", "The cluster is unchanged")
+            run.expect(0, "not taken: 0")
+        assert_equal([source], cluster)
+
+        before = contents(leaders(cluster))
+        ask(source, "SWAPDB 0 3")
+        with importing(cluster, directory_of(source) / "appendonlydir", "--force") as run:
+            run.expect(1, '"SWAPDB" "0" "3"', "all shards", "The cluster is unchanged")
         assert contents(leaders(cluster)) == before
         assert cluster.running(0).ask("QUORUM", "REBALANCE-LOCK", "test", "0") == b"OK"
 

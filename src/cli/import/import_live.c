@@ -122,7 +122,7 @@ static enum ctl_exit prepare_target(struct import_live *live, const struct impor
 
 static enum ctl_exit check_series(struct import_live *live)
 {
-    if (live->target.report->has_rule_across_shards) {
+    if (live->target.report->has_rule_across_shards && !live->target.can_cross) {
         import_report_say(live->target.report,
                           "quorumctl: the import cannot follow the source, because %s. Import "
                           "into a cluster in which one shard has all slots, and run quorumctl "
@@ -364,6 +364,11 @@ enum ctl_exit import_live_remove_lost(struct import_live *live)
 {
     if (live->feeds[live->turn].stream.is_in_transaction) { /* the user ended it within one */
         import_target_drop(&live->target);
+    }
+    /* The removals go to the shards' own batches, which would overtake a batch across shards. */
+    const enum ctl_exit answer = import_target_flush(&live->target);
+    if (answer != CTL_OK) {
+        return answer;
     }
     struct slice all = buf_slice(&live->target.report->names);
     struct bytes_reader names = bytes_reader_of(slice_of(all.bytes, live->lost_bytes));

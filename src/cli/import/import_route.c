@@ -57,7 +57,7 @@ static const char *find_wide_reach(const struct resp_command *command)
                                                  : NULL;
 }
 
-static struct route find_route(struct import_target *target, const struct resp_command *command)
+static struct route find_shards(struct import_target *target, const struct resp_command *command)
 {
     static const char *const flushes[] = {"flushall", "flushdb", NULL};
     static const char *const definitions[] = {"function", "script", NULL};
@@ -98,6 +98,20 @@ static struct route find_route(struct import_target *target, const struct resp_c
         route.way = TO_ALL;
     }
     return route;
+}
+
+/* Sends a command across shards if it needs that, or if it must not overtake such a command. */
+static struct route find_route(struct import_target *target, const struct resp_command *command)
+{
+    const struct route route = find_shards(target, command);
+    /* SWAPDB would move the markers of the other shards. */
+    if (!target->can_cross || slice_is_word(command->arguments[0], "swapdb")) {
+        return route;
+    }
+    struct import_target *across = &target->shards->across.target;
+    return route.way == NOWHERE || across->commands_count > 0
+               ? (struct route){.way = TO_ONE, .shard = across}
+               : route;
 }
 
 static void explain(struct import_target *target, const struct resp_command *command,
@@ -171,6 +185,10 @@ bool import_route_add(struct import_target *target, uint64_t database,
     uint64_t *taken = &target->report->commands; /* only the first piece is counted */
     struct slice script[IMPORT_SERIES_RENAME_WORDS];
     const struct resp_command sent = import_series_rename(target->report, command, script);
+    if (target->shards != NULL && route.shard == &target->shards->across.target) {
+        /* TS.CREATERULE or RENAME may have separated the two series of a rule. */
+        target->report->has_rule_across_shards |= target->report->has_seen_rule;
+    }
     switch (route.way) {
     case TO_ONE:
         put(import_target_add(route.shard, database, taken), sent.arguments[0], sent.arguments + 1,

@@ -3,6 +3,9 @@
  * A command goes to the shard of its keys. DEL, UNLINK, MSET, MSETNX and JSON.MSET are split by
  * key if they have to be. FLUSHALL and FLUSHDB go to every shard. Other commands without keys go to
  * shard 0, which passes functions, scripts and messages on.
+ *
+ * Any other command that needs several shards begins a batch across shards (import_shards.h), which
+ * is one transaction. That needs feature level 7, and nodes without cluster-enabled.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_ROUTE_H
 #define QUORUM_CLI_IMPORT_IMPORT_ROUTE_H

@@ -36,10 +36,22 @@ static bool is_counter(struct slice verb)
     return slice_is_word(verb, "ts.incrby") || slice_is_word(verb, "ts.decrby");
 }
 
+static bool adds_samples(struct slice verb)
+{
+    return is_counter(verb) || slice_is_word(verb, "ts.add") || slice_is_word(verb, "ts.madd");
+}
+
+/* A server records RENAMENX only if it has renamed the key. */
+static bool is_renaming(struct slice verb)
+{
+    return slice_is_word(verb, "rename") || slice_is_word(verb, "renamenx") ||
+           slice_is_word(verb, "move");
+}
+
 bool import_series_follows_rules(struct slice verb)
 {
-    return is_counter(verb) || slice_is_word(verb, "ts.add") || slice_is_word(verb, "ts.madd") ||
-           slice_is_word(verb, "ts.del");
+    return adds_samples(verb) || slice_is_word(verb, "ts.del") || is_renaming(verb) ||
+           slice_is_word(verb, "ts.createrule");
 }
 
 /* RedisTimeSeries may replicate TS.INCRBY and TS.DECRBY without the time that it chose. Old
@@ -72,7 +84,7 @@ void import_series_note_command(struct import_report *report, const struct resp_
     }
     report->has_seen_series = true;
     report->has_seen_rule |= slice_is_word(verb, "ts.createrule");
-    if (import_series_follows_rules(verb) && uses_clock(command)) {
+    if (adds_samples(verb) && uses_clock(command)) {
         import_report_note(report, "the source recorded samples without their timestamps, so they "
                                    "get the cluster's time and differ; let the clients send "
                                    "timestamps, or import an RDB file");
@@ -184,10 +196,7 @@ struct resp_command import_series_rename(const struct import_report *report,
 {
     const struct slice *original = command->arguments;
     const bool is_move = slice_is_word(original[0], "move");
-    /* A server records RENAMENX only if it has renamed the key. */
-    if (!report->has_seen_rule || command->arguments_count != 3 ||
-        !(is_move || slice_is_word(original[0], "rename") ||
-          slice_is_word(original[0], "renamenx"))) {
+    if (!report->has_seen_rule || command->arguments_count != 3 || !is_renaming(original[0])) {
         return *command;
     }
     words[0] = SLICE_LITERAL("EVAL");

@@ -1,7 +1,7 @@
 /* import_series.h -- what an import has to know about time series, beyond their values.
  *
- * A compaction rule makes a write reach a key that it does not name. The import gives each shard
- * its own batches, so it can follow changes only if the two series of each rule share a shard.
+ * A compaction rule makes a write reach a key that it does not name. Once the two series of a rule
+ * are in different shards, such writes therefore go across shards (import_route.h).
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_SERIES_H
 #define QUORUM_CLI_IMPORT_IMPORT_SERIES_H
@@ -11,7 +11,7 @@
 #include "cli/import/import_target.h"
 #include "wire/resp_parser.h"
 
-/* Why changes cannot follow, once report->has_rule_across_shards is set. */
+/* Why changes cannot follow, if report->has_rule_across_shards is set and no command can cross. */
 extern const char import_rule_across_shards[];
 
 /* Each records in the report what it learns from any key of a file, or from any command. */
@@ -22,7 +22,7 @@ void import_series_note_command(struct import_report *report, const struct resp_
  * False: the connection has failed, and that was printed. */
 bool import_series_check_options(struct import_control *control);
 
-/* Whether a command writes samples, and may therefore reach the destination of a rule. */
+/* Whether a command may use the other series of a rule without naming it. */
 bool import_series_follows_rules(struct slice verb);
 
 enum { IMPORT_SERIES_RENAME_WORDS = 7 };

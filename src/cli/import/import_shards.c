@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
@@ -51,7 +52,7 @@ enum outcome import_shard_connect(struct import_shard *shard, char *error)
     }
     target->context = ctl_link_detach(&target->link);
     /* Otherwise each shard's FLUSHALL would also remove what the others have imported. */
-    if (!ctl_shards_stop_forwarding(target->context, error)) {
+    if (shard != &shard->all->across && !ctl_shards_stop_forwarding(target->context, error)) {
         bool is_refused = strncmp(error, "NOPERM", 6) == 0;
         redisFree(target->context);
         target->context = NULL;
@@ -168,10 +169,10 @@ static enum ctl_exit lock_slots(struct import_target *target)
                : CTL_OK;
 }
 
-static void add_shard(struct import_target *target, const struct ctl_shard *view)
+static void init_shard(struct import_target *target, const struct ctl_shard *view,
+                       struct import_shard *shard)
 {
     struct import_shards *shards = target->shards;
-    struct import_shard *shard = &shards->each[shards->count];
     *shard = (struct import_shard){.all = shards, .view = view};
     shard->target = (struct import_target){
         .node = &shard->target.link.at,
@@ -179,6 +180,17 @@ static void add_shard(struct import_target *target, const struct ctl_shard *view
         .report = target->report,
         .other = target->other,
         .shard = shard};
+}
+
+static void add_shard(struct import_target *target, const struct ctl_shard *view)
+{
+    struct import_shards *shards = target->shards;
+    struct import_shard *shard = &shards->each[shards->count];
+    init_shard(target, view, shard);
+    if (shards->carrier == NULL && slot_set_count(&view->slots) > 0) {
+        shards->carrier = shard;
+        init_shard(target, view, &shards->across);
+    }
     shard->fiber = fiber_create(STACK_BYTES);
     for (uint32_t slot = 0; slot < HASH_SLOTS; slot++) {
         if (slot_set_has(&view->slots, slot)) {
@@ -238,12 +250,16 @@ enum ctl_exit import_shards_open(struct import_target *target)
             add_shard(target, &shards->view.shards[i]);
         }
     }
+    bool is_strict = false;
     for (uint32_t i = 0; i < shards->count && answer == CTL_OK; i++) {
         struct import_target *shard = &shards->each[i].target;
         answer = import_target_persist(shard, try_mode);
         answer = answer == CTL_OK ? import_one_open(shard) : answer;
         narrow_limits(target, shard);
+        is_strict |= shards->each[i].refuses_cross_slot;
     }
+    target->can_cross = !is_strict && target->limits.level >= LEVEL_TIME_SERIES;
+    shards->across.target.limits = target->limits;
     target->limits.has_indexes = shards->each[0].target.limits.has_indexes;
     target->limits.has_libraries = shards->each[0].target.limits.has_libraries;
     return answer;
@@ -257,6 +273,7 @@ void import_shards_close(struct import_target *target)
         import_one_close(&shards->each[i].target);
         fiber_destroy(shards->each[i].fiber);
     }
+    import_one_close(&shards->across.target);
     shard_lock_release(&shards->lock);
     ctl_link_close(&shards->link);
     ctl_shards_release(&shards->view);
@@ -310,6 +327,26 @@ static bool take_turn(struct import_shards *shards, const struct import_other *o
     return true;
 }
 
+static void pass_marker(struct import_target *from, struct import_target *to)
+{
+    memcpy(to->marker, from->marker, sizeof(to->marker));
+    to->has_marker = from->has_marker;
+    to->done = from->done;
+    from->has_marker = false;
+}
+
+static enum ctl_exit send_across(struct import_target *target)
+{
+    struct import_target *across = &target->shards->across.target;
+    struct import_target *carrier = &target->shards->carrier->target;
+    across->is_once = target->is_once;
+    across->other = target->other;
+    pass_marker(carrier, across);
+    const enum ctl_exit answer = import_one_send(across);
+    pass_marker(across, carrier);
+    return answer;
+}
+
 enum ctl_exit import_shards_send(struct import_target *target)
 {
     struct import_shards *shards = target->shards;
@@ -325,5 +362,5 @@ enum ctl_exit import_shards_send(struct import_target *target)
     for (uint32_t i = 0; i < shards->count && answer == CTL_OK; i++) {
         answer = shards->each[i].answer;
     }
-    return answer;
+    return answer == CTL_OK ? send_across(target) : answer;
 }

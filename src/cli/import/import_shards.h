@@ -31,7 +31,11 @@ struct import_shards {
     uint32_t count;
     uint8_t owners[HASH_SLOTS];       /* indexes into each */
     struct import_target *sole_owner; /* of all slots; NULL: they are spread */
-    struct ctl_link link;             /* for the lock */
+    /* Takes the commands that need several shards, and all later ones until the next flush. It is a
+     * second connection to one of the shards, and lets that shard's node forward. */
+    struct import_shard across;
+    struct import_shard *carrier; /* that shard, whose marker both connections use */
+    struct ctl_link link;         /* for the lock */
     struct shard_lock lock;
 };
 
@@ -51,7 +55,7 @@ void import_shards_close(struct import_target *target);
 /* Connects to a node of the shard, if possible to its leader. */
 enum outcome import_shard_connect(struct import_shard *shard, char *error);
 
-/* Sends the batches of all shards at the same time, and waits for all replies. */
+/* Sends the batches of all shards at the same time, and after their replies the batch across. */
 enum ctl_exit import_shards_send(struct import_target *target);
 
 /* While shard->is_sending: lets the other shards go on, and returns the events of the connection.

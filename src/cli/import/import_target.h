@@ -44,8 +44,9 @@ struct import_target {
     enum ctl_exit (*replay)(struct import_target *shard);
     struct import_shards *shards; /* NULL unless this stands for a sharded cluster */
     struct import_shard *shard;   /* NULL unless this stands for one shard of such a cluster */
-    bool skips_libraries;         /* and the search indexes, of an RDB file */
-    bool has_only;                /* one database alone is wanted */
+    bool can_cross;       /* a sharded cluster accepts the import's commands across shards */
+    bool skips_libraries; /* and the search indexes, of an RDB file */
+    bool has_only;        /* one database alone is wanted */
     uint64_t only;
     struct import_limits limits;
     bool ignores_memory;      /* the import goes on although the data may not fit */

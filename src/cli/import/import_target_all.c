@@ -45,7 +45,8 @@ void import_target_close(struct import_target *target)
 
 bool import_target_is_full(struct import_target *target)
 {
-    bool is_full = false;
+    bool is_full = target->shards != NULL &&
+                   import_one_is_full(&target->shards->across.target, target->is_once);
     for (uint32_t i = 0; i < import_target_count(target) && !is_full; i++) {
         is_full = import_one_is_full(import_target_at(target, i), target->is_once);
     }
@@ -54,7 +55,7 @@ bool import_target_is_full(struct import_target *target)
 
 bool import_target_has_batch(struct import_target *target)
 {
-    bool has_batch = false;
+    bool has_batch = target->shards != NULL && target->shards->across.target.commands_count > 0;
     for (uint32_t i = 0; i < import_target_count(target) && !has_batch; i++) {
         has_batch = import_target_at(target, i)->commands_count > 0;
     }
@@ -65,6 +66,9 @@ void import_target_drop(struct import_target *target)
 {
     for (uint32_t i = 0; i < import_target_count(target); i++) {
         import_one_drop(import_target_at(target, i));
+    }
+    if (target->shards != NULL) {
+        import_one_drop(&target->shards->across.target);
     }
 }
 
