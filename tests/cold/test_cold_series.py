@@ -263,6 +263,12 @@ def test_the_chunks_of_a_destination_count_for_the_memory(new_cluster):
             stored = 0 if isinstance(reply, Error) else sum(isinstance(each, int) for each in reply)
             assert len(client.ask("TS.RANGE", source, "-", "+")) == stored
             client.ask("DEL", source)
+        # The source's chunks also count while a destination on another shard makes the write a trial.
+        client.ask("TS.CREATE", distant_key(cluster))
+        client.ask("TS.CREATERULE", KEY, distant_key(cluster), "AGGREGATION", "count", GAP)
+        client.ask("TS.ADD", KEY, at(MANY + 1), 1)
+        late = [word for number in range(0, MANY, 300) for word in (KEY, at(number) + 1, 1)]
+        assert client.text("TS.MADD", *late).startswith("OOM with maxdata")
 
 
 def test_an_undone_script_leaves_the_series_as_it_was(new_cluster):
@@ -313,10 +319,14 @@ def test_a_full_disk_allows_reads_and_del(new_cluster):
     cluster = new_cluster(1, ALL_COLD)
     disk = mount_small_disk(cluster.running())
     node = filled(cluster)
+    node.ask("TS.CREATE", "{t}source")
+    node.ask("TS.CREATERULE", "{t}source", KEY, "AGGREGATION", "count", GAP)
+    node.ask("TS.ADD", "{t}source", at(5000), 1)
     fill_disk(disk, 8 << 20)
     eventually("writes are refused", lambda: node.text("SET", "small", 1).startswith("DISKFULL"))
     with node.client() as client:
         assert client.text("TS.ADD", KEY, at(5000), 1).startswith("DISKFULL")
+        assert client.text("TS.ADD", "{t}source", at(5001), 1).startswith("DISKFULL")
         check(client)
         assert client.ask("DEL", KEY) == 1
 

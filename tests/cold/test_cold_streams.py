@@ -92,8 +92,7 @@ def test_backups_the_archive_and_an_export_have_the_whole_stream(new_cluster, bu
     cluster = new_cluster(1)
     filled(cluster, ENTRIES // 2)
     with Archive(build, tmp_path) as archive, cluster.client() as client:
-        archiver = archive.follow(cluster)
-        eventually("the archive begins", lambda: "set of snapshots is complete" in archiver.log())
+        archive.follow(cluster).wait_for_set()
         add(client, ENTRIES // 2, ENTRIES)
         client.ask("XTRIM", "events", "MINID", 1003)
         client.ask("XGROUP", "CREATE", "events", "g", 0)
@@ -101,8 +100,7 @@ def test_backups_the_archive_and_an_export_have_the_whole_stream(new_cluster, bu
         client.ask("PEXPIRE", "events", 3_600_000)
         client.ask("SET", "large", NOISE * 16)
         client.ask("RPUSH", "list", *range(5000))
-        client.ask("SET", "last", "marker")
-        eventually("the archive has the marker", lambda: "marker" in archive.run("log", archive.location, "--key", "last"))
+        archive.catch_up(cluster)
         for command in ("backup", tmp_path / "backup"), ("export", tmp_path / "dump.rdb"):
             done = cluster.control(*command)
             assert done.returncode == 0, done.stderr
