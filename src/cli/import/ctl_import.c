@@ -208,7 +208,7 @@ const struct ctl_command ctl_command_import = {
             "                       the source's version of RedisJSON, such as 2.8.9, whose\n"
             "                       results the JSON commands must have\n"
             "  --single-node        import only the named node of a Redis Cluster\n\n"
-            "Anything that cannot be imported, such as a time series, is listed with the\n"
+            "Anything that cannot be imported, such as a vector set, is listed with the\n"
             "reason, and the import continues. Put the source's password in\n"
             "$QUORUM_SOURCE_PASSWORD to hide it from other users of this machine. The\n"
             "connection options below apply to the cluster. --cacert and the options after it\n"
