@@ -62,6 +62,15 @@ static void put_nodes(struct reply *reply, const struct shard_status *status)
     }
 }
 
+static void put_if_known(struct reply *reply, const char *name, bool is_known, uint64_t number)
+{
+    if (is_known) {
+        put_number(reply, name, number);
+    } else {
+        put_text(reply, name, NULL);
+    }
+}
+
 /* Two fields. seems_unused: the shard's last move has not taken slots from it. */
 static void put_drain(struct session *session, uint32_t number, bool is_empty, bool seems_unused)
 {
@@ -71,11 +80,7 @@ static void put_drain(struct session *session, uint32_t number, bool is_empty, b
     bool is_known = drain != CATALOG_DRAIN_UNKNOWN;
     put_number(&session->reply, "new",
                is_empty && (is_known ? drain == CATALOG_DRAIN_NO : seems_unused));
-    if (is_known) {
-        put_number(&session->reply, "drained", drain == CATALOG_DRAIN_YES);
-    } else {
-        put_text(&session->reply, "drained", NULL);
-    }
+    put_if_known(&session->reply, "drained", is_known, drain == CATALOG_DRAIN_YES);
 }
 
 /* own: the status of this node's shard, or NULL for another one. */
@@ -91,7 +96,7 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
         status = &unheard;
     }
     shards_slots_of(replica, number, &slots);
-    reply_map(reply, 18);
+    reply_map(reply, 20);
     put_number(reply, "shard", number);
     put_number(reply, "online",
                own != NULL ? own->leader != RAFT_ID_NONE
@@ -112,6 +117,8 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
     put_number(reply, "replacing", shards_replacement(replica, number).is_pending);
     put_number(reply, "silent-ms",
                own != NULL || status == &unheard ? 0 : shards_silent_ms(replica, number));
+    put_if_known(reply, "archives", status->knows_archives, status->archives);
+    put_if_known(reply, "archive-lag-ms", status->knows_archives, status->archive_lag_ms);
 }
 
 /* source: its last status, or NULL. */

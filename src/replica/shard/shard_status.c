@@ -168,6 +168,9 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         .commit_ms = (uint32_t)replica->commit_time->ms,
         .is_busy = backlog_is_moving(replica) || is_draining_slowly(replica),
         .archivers = replica->self_info.archivers,
+        .knows_archives = true,
+        .archives = shard_archives_count(replica),
+        .archive_lag_ms = (uint64_t)shard_archives_lag_ms(replica),
         .has_access = true,
         .access = replica->access->members.rules,
         .is_access_complete = replica->access->members.is_complete};

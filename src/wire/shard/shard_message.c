@@ -154,6 +154,10 @@ void shard_status_encode(const struct shard_status *status, struct buf *out)
         bytes_put_varint(out, status->commit_ms);
         bytes_put_varint(out, status->is_busy);
         bytes_put_varint(out, status->archivers);
+        if (status->knows_archives) {
+            bytes_put_varint(out, status->archives);
+            bytes_put_varint(out, status->archive_lag_ms);
+        }
     }
 }
 
@@ -204,6 +208,11 @@ bool shard_status_decode(struct slice bytes, struct shard_status *out)
         out->commit_ms = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
         out->is_busy = bytes_left(&reader) > 0 && bytes_get_varint(&reader) != 0;
         out->archivers = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
+    }
+    out->knows_archives = bytes_left(&reader) > 0;
+    if (out->knows_archives) {
+        out->archives = shard_number_decode(&reader, UINT32_MAX);
+        out->archive_lag_ms = bytes_get_varint(&reader);
     }
     if (reader.bad) {
         shard_roster_deinit(&out->roster);

@@ -151,6 +151,10 @@ struct shard_status {
     uint32_t commit_ms;         /* replica/write/commit_time.h; version 0.5.0 does not send it */
     bool is_busy; /* Its writes or frozen keys have a backlog. Version 0.5.0 does not send it. */
     uint32_t archivers; /* as in struct peer_node_info */
+    /* As in replica/shard/shard_archives.h. Version 0.5.0 does not send these. */
+    bool knows_archives;
+    uint32_t archives;
+    uint64_t archive_lag_ms;
 };
 
 void shard_status_encode(const struct shard_status *status, struct buf *out);

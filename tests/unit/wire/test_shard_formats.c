@@ -148,6 +148,21 @@ UNIT_TEST(shard_formats, a_status)
     check(recode_status, &bytes);
 }
 
+UNIT_TEST(shard_formats, a_status_may_lack_its_archives)
+{
+    for (int knows = 0; knows <= 1; knows++) {
+        struct buf bytes = {0};
+        struct shard_status status = {
+            .has_access = true, .knows_archives = knows, .archives = 2, .archive_lag_ms = 70000};
+        shard_status_encode(&status, &bytes);
+        CU_ASSERT_FATAL(shard_status_decode(buf_slice(&bytes), &status));
+        CU_ASSERT(status.knows_archives == knows);
+        CU_ASSERT(!knows || (status.archives == 2 && status.archive_lag_ms == 70000));
+        shard_roster_deinit(&status.roster);
+        buf_deinit(&bytes);
+    }
+}
+
 UNIT_TEST(shard_formats, a_message_and_a_step)
 {
     struct buf bytes = {0};
