@@ -1,8 +1,10 @@
-// activity.js -- what this node is busy with: commands that took long, and its clients.
+// activity.js -- what this node is busy with: hot keys, slow commands and clients.
 
 import {showName} from './bytes.js';
+import {hotKeys} from './hotkeys.js';
 import {call} from './node.js';
 import {button, complaint, confirmFirst, el, say, table} from './parts.js';
+import {listeners} from './pulse.js';
 
 const SLOW_SHOWN = 50;
 const CLIENTS_SHOWN = 200;
@@ -33,6 +35,7 @@ function clients(text, again) {
 }
 
 export function activity(view) {
+  const hot = hotKeys();
   const slow = el('section', {}), connected = el('section', {});
   /** What this user may not see is said in its place. */
   const fill = async (place, title, words, draw) => {
@@ -45,9 +48,12 @@ export function activity(view) {
     place.replaceChildren(el('h2', {}, title), content);
   };
   const look = () => {
+    hot.refresh();
     fill(slow, 'Slow commands', ['SLOWLOG', 'GET', SLOW_SHOWN], slowLog);
     fill(connected, 'Clients', ['CLIENT', 'LIST'], (text) => clients(text, look));
   };
-  view.append(el('h1', {}, 'Activity on this node'), el('p', {}, button('Refresh', look)), slow, connected);
+  view.append(el('h1', {}, 'Activity on this node'), el('p', {}, button('Refresh', look)), hot.section, slow, connected);
   look();
+  listeners.add(hot.follow);
+  return () => listeners.delete(hot.follow);
 }

@@ -1,5 +1,6 @@
-// backup.js -- a backup now, and how to take them regularly.
+// backup.js -- the state of the continuous archive, a backup to download, and the commands for both.
 
+import {archiveState} from './archive.js';
 import {download} from './node.js';
 import {button, complaint, el, say} from './parts.js';
 import {latest, listeners} from './pulse.js';
@@ -40,6 +41,9 @@ function connection({members, info}) {
 
 function instructions(at, isSharded) {
   return [
+    el('p', {}, 'To keep an archive of about a week in a directory or in S3, run this as a service:'),
+    line(`quorumctl backup ${at} --to archive --follow --keep 7`),
+    el('h2', {}, 'Backup files'),
     el('p', {}, 'A backup is a consistent snapshot of all data. The cluster keeps running while you take it.'),
     ...isSharded ? [] : downloader(),
     el('p', {}, isSharded
@@ -53,17 +57,24 @@ function instructions(at, isSharded) {
 }
 
 export function backup(view) {
-  const heading = el('h1', {}, 'Backup');
+  const state = el('div', {class: 'archive'}), commands = el('div', {});
   let shown = '';
   // The view can open before the node has answered, and a cluster can become sharded while it is open.
   const draw = () => {
+    if (!latest.info && !latest.refusal) {
+      return;
+    }
+    const now = latest.refusal ? complaint(`The state of the archive is unknown: ${latest.refusal.message}`) : archiveState(latest);
+    if (!now.isEqualNode(state.firstChild)) {
+      state.replaceChildren(now);
+    }
     const facts = [connection(latest), Boolean(latest.info?.shard_number)];
-    if ((latest.info || latest.refusal) && shown !== String(facts)) {
+    if (shown !== String(facts)) {
       shown = String(facts);
-      view.replaceChildren(heading, ...instructions(...facts));
+      commands.replaceChildren(...instructions(...facts));
     }
   };
-  view.append(heading);
+  view.append(el('h1', {}, 'Backup'), el('h2', {}, 'Continuous archive'), state, commands);
   listeners.add(draw);
   draw();
   return () => listeners.delete(draw);

@@ -83,14 +83,10 @@ export function unescapeBytes(text) {
   return toBytes(text).replace(ESCAPE, (_, code) => meaningOf(code) ?? code);
 }
 
-/** The reverse of showName. A backslash that begins no escape stays, as in App\Models. */
-export function readName(text) {
-  return toBytes(text).replace(ESCAPE, (all, code) => code === '\\' ? code : meaningOf(code) ?? all);
-}
-
-/** A glob pattern in which the escapes of showName match the bytes they stand for. */
-export function readPattern(text) {
-  return toBytes(text).replace(ESCAPE, (all, code) => meaningOf(code)?.replace(/[*?[\]\\]/, '\\$&') ?? all);
+/** Converts a typed name to bytes, and passes the meaning of each escape through write. The escapes are those
+ * of showName and of glob patterns. A backslash that begins no escape stays, as in App\Models. */
+export function replaceEscapes(text, write) {
+  return toBytes(text).replace(ESCAPE, (all, code) => write(meaningOf(code) ?? ('\\*?[]^-'.includes(code) ? code : all)));
 }
 
 /** Applies write to the first bytes, and marks the cut if there are more. */
@@ -136,4 +132,21 @@ export function size(count) {
     unit++;
   }
   return `${unit === 0 || count >= 100 ? Math.round(count) : count.toFixed(1)} ${UNITS[unit]}`;
+}
+
+/** Writes 1234 as 1,234. An integer of over 15 digits is a string (node.js). */
+export function count(number) {
+  return (typeof number === 'string' ? BigInt(number) : number).toLocaleString('en');
+}
+
+/** Writes a number with its noun, as in "1 key" and "2 keys". */
+export function counted(number, noun, plural = `${noun}s`) {
+  return `${count(number)} ${number === 1 ? noun : plural}`;
+}
+
+export function duration(milliseconds) {
+  const UNITS = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']];
+  const seconds = milliseconds / 1000;
+  const [unit, name] = UNITS.find(([unit]) => seconds >= unit) ?? [1, 's'];
+  return `${Math.round(seconds / unit)} ${name}`;
 }

@@ -65,7 +65,8 @@ export function chart(title, measure, write) {
       const before = history[i - 1];
       // A load balancer may have sent the two requests to different nodes.
       const isKnown = info && before?.info?.raft_node_id === info.raft_node_id && at - before.at < 10000;
-      return {at, value: isKnown ? measure(info, before.info, (at - before.at) / 1000) : null};
+      const value = isKnown ? measure(info, before.info, (at - before.at) / 1000) : null;
+      return {at, value: Number.isFinite(value) ? value : null}; // The node's history lacks some fields of INFO.
     });
     const known = values.map(({value}) => value).filter((value) => value !== null);
     const highest = Math.max(0, ...known);

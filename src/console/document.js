@@ -1,7 +1,7 @@
 // document.js -- a JSON document as a tree. A branch is fetched when it is opened, a page at a time.
 // Values are shown as the node writes them, because JavaScript would round numbers and reorder keys.
 
-import {cutTo, revealJson, size, toText} from './bytes.js';
+import {counted, cutTo, revealJson, size, toText} from './bytes.js';
 import {call} from './node.js';
 import {complaint, el, loading} from './parts.js';
 import {where} from './pulse.js';
@@ -16,7 +16,6 @@ const LEAF = /"[^"\\]*(?:\\.[^"\\]*)*"|[^,]+/g; // a scalar, [] or {}
 const SOME_NAMES = `return {unpack(redis.call('JSON.OBJKEYS', KEYS[1], ARGV[1])[1], ARGV[2] + 1, ARGV[3] + 0)}`;
 const BEGINNING = `return string.sub(redis.call('JSON.GET', KEYS[1], ARGV[1]), 2, ARGV[2] + 1)`;
 
-const count = (number) => number.toLocaleString('en');
 const showJson = (bytes) => revealJson(toText(bytes));
 const showMember = (name) => cutTo(INLINE_BYTES, name, (part) => revealJson(JSON.stringify(toText(part))));
 const pick = (path, steps) => `${path}[${steps.join()}]`;
@@ -111,7 +110,7 @@ function row(about, value, name) {
     return el('span', {class: 'leaf'}, label, showJson(text));
   }
   const extent = type === 'string' ? size(length)
-    : `${count(length)} ${type === 'object' ? 'member' : 'element'}${length === 1 ? '' : 's'}`;
+    : counted(length, type === 'object' ? 'member' : 'element');
   return branch([label, el('span', {class: 'about'}, `${type}, ${extent}`)],
     () => type === 'string' ? longString(about, value) : children(about, value, 0, length));
 }

@@ -1,39 +1,38 @@
 // keys.js -- keys by prefix or pattern, a bounded number at a time, and the one that is looked at.
 
-import {readName, readPattern, showName, toBytes} from './bytes.js';
+import {counted, showName, toBytes} from './bytes.js';
+import {deleteMatching, scanKeys} from './deletion.js';
+import {FactCells} from './facts.js';
 import {call} from './node.js';
-import {button, complaint, crumbs, databaseOptions, edit, el, keyAddress, loading, say, showType, TYPE_NAMES} from './parts.js';
-import {downShards, listeners, where} from './pulse.js';
-import {ADD, duration, openKey} from './values.js';
+import {button, complaint, crumbs, databaseOptions, edit, el, keyAddress, loading, say, searchField, TYPE_NAMES} from './parts.js';
+import {byPrefix, readLiteral, readQuery} from './pattern.js';
+import {describeDown, downShards, listeners} from './pulse.js';
+import {openKey} from './values.js';
+import {ADD} from './writes.js';
 
 const FOUND_MOST = 200; // at a time
-const CALLS_MOST = 20; // each looks at some
-const LOOK_AT = 1000;
-const TYPES = `local out = {}
-for i, key in ipairs(KEYS) do
-  out[2 * i - 1] = redis.call('TYPE', key).ok
-  out[2 * i] = redis.call('PTTL', key)
-end
-return out`;
+const LISTED_MOST = 1000; // at a time
+const DRAW_EVERY_MS = 500;
 
-/** A search for the keys that begin with these bytes. */
-function byPrefix(prefix) {
-  return {prefix, pattern: prefix.replace(/[*?[\]\\]/g, '\\$&') + '*', text: showName(prefix, Infinity)};
-}
-
-/** A search for the keys that match a pattern as it was typed. They are not grouped. */
-function byPattern(text) {
-  return {prefix: null, pattern: readPattern(text) || '*', text};
-}
-
-/** Searches on into search.found until there are some more. */
-async function searchOn(search) {
+/** Adds keys to search.found until it has another page, the scan ends, or search.isRunning is cleared.
+ * A slow search calls draw when it has news. */
+async function searchOn(search, draw) {
   const wanted = search.found.size + FOUND_MOST;
-  for (let i = 0; i < CALLS_MOST && search.cursor !== null && search.found.size < wanted; i++) {
-    const [cursor, keys] = await call(['SCAN', search.cursor, 'MATCH', search.pattern, 'COUNT', LOOK_AT,
-      ...(search.type === '' ? [] : ['TYPE', search.type])], {...where(search.db), skipShards: search.skipShards});
-    keys.forEach((key) => search.found.add(key));
-    search.cursor = cursor === '0' ? null : cursor;
+  let drawn = -1;
+  const timer = setInterval(() => {
+    if (drawn !== search.found.size) {
+      drawn = search.found.size;
+      draw();
+    }
+  }, DRAW_EVERY_MS);
+  try {
+    while (search.isRunning && search.cursor !== null && search.found.size < wanted) {
+      const [cursor, keys] = await scanKeys(search, search.cursor);
+      keys.forEach((key) => search.found.add(key));
+      search.cursor = cursor;
+    }
+  } finally {
+    clearInterval(timer);
   }
 }
 
@@ -53,48 +52,23 @@ function branch(search) {
   return {groups: [...groups].sort(([a], [b]) => a < b ? -1 : 1), leaves: leaves.sort()};
 }
 
-/** Writes type and time to live behind the keys shown; a user who may not run scripts sees none. */
-async function describe(items, db) {
-  try {
-    const told = await call(['EVAL_RO', TYPES, items.size, ...items.keys()], where(db));
-    [...items.values()].forEach((place, i) => {
-      const left = told[2 * i + 1];
-      place.textContent = showType(told[2 * i]) + (left >= 0 ? `, ${duration(left)} left` : '');
-    });
-  } catch (refusal) {
-    // Shards copy only so much for one script. After other errors, a key tells more when it is opened.
-    if (items.size > 1 && refusal.message.startsWith('CROSSSLOT')) {
-      const all = [...items];
-      await describe(new Map(all.slice(0, all.length / 2)), db);
-      await describe(new Map(all.slice(all.length / 2)), db);
-    }
-  }
-}
-
 function list(search, look, open) {
   const {groups, leaves} = branch(search);
-  const items = new Map();
-  const rows = leaves.slice(0, FOUND_MOST * 5).map((key) => {
-    const about = el('span', {class: 'about'});
-    if (items.size < FOUND_MOST) {
-      items.set(key, about);
-    }
-    return el('li', {}, button(showName(key, 120) || '(empty name)', () => open(key),
-      {'data-key': keyAddress(key, search.db)}), about);
-  });
-  if (items.size > 0) {
-    describe(items, search.db);
-  }
+  const rows = leaves.slice(0, search.listed).map((key) => el('li', {},
+    button(showName(key, 120) || '(empty name)', () => open(key), {'data-key': keyAddress(key, search.db)}),
+    search.facts.cellOf(key)));
   const more = search.cursor === null ? '' : ' so far';
-  const down = search.skipShards;
+  const isEmpty = search.found.size === 0 && search.cursor === null;
   return [
-    down.length > 0 && complaint(down.length === 1 ? `Shard ${down[0]} is down, so its keys are not listed.`
-      : `Shards ${down.join(', ')} are down, so their keys are not listed.`),
-    el('p', {role: 'status'}, search.found.size === 0 && search.cursor === null ? 'No matching keys.'
-      : `${search.found.size} ${search.found.size === 1 ? 'key' : 'keys'}${more}`),
+    search.skipShards.length > 0 && complaint(describeDown(search.skipShards, 'not listed')),
+    el('p', {role: 'status'}, isEmpty ? 'No matching keys.' : counted(search.found.size, 'key') + more),
+    search.prefix === null && (isEmpty || /[?[]/.test(search.text)) &&
+      el('p', {}, button('Take * ? [ literally', () => look(readLiteral(search.text)), {class: 'link'})),
     el('ul', {class: 'keys'}, groups.map(([group, count]) => el('li', {},
       button(showName(group, 120), () => look(group), {class: 'group'}),
-      el('span', {class: 'about'}, `${count} ${count === 1 ? 'key' : 'keys'}${more}`))), rows),
+      el('span', {class: 'about'}, counted(count, 'key') + more))), rows),
+    search.isRunning ? el('p', {class: 'bar'}, 'Searching …', button('Stop searching', () => { search.isRunning = false; }))
+      : (search.cursor !== null || leaves.length > rows.length) && button('Find more', search.findMore),
   ];
 }
 
@@ -116,8 +90,7 @@ function addKey(db, open) {
 export function keys(view) {
   const found = el('div', {class: 'found'}, loading());
   const value = el('section', {class: 'value', tabindex: '-1', 'aria-label': 'Value'});
-  const kind = el('select', {}, el('option', {value: 'prefix'}, 'Prefix'), el('option', {value: 'pattern'}, 'Pattern'));
-  const text = el('input', {type: 'search', spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off'});
+  const text = searchField('user: or user:*:name');
   const db = el('select', {}, databaseOptions());
   const type = el('select', {}, el('option', {value: ''}, 'All'),
     Object.entries(TYPE_NAMES).map(([value, name]) => el('option', {value}, name)));
@@ -141,14 +114,21 @@ export function keys(view) {
   const open = async (key) => {
     choose(key);
     const own = chosen;
-    await openKey(value, key, Number(db.value), (isDeleted) => {
-      if (isDeleted) {
-        search.found.delete(key);
-      }
-      draw();
-      const item = mark();
-      choose(null);
-      item?.focus(); // this scrolls back to the key
+    await openKey(value, key, Number(db.value), {
+      onChange: () => search.facts.load([key]),
+      onRename: (name) => {
+        restart(search);
+        open(name);
+      },
+      onClose: (isDeleted) => {
+        if (isDeleted) {
+          search.found.delete(key);
+        }
+        draw();
+        const item = mark();
+        choose(null);
+        item?.focus(); // this scrolls back to the key
+      },
     });
     if (own === chosen && value.isConnected) {
       value.focus({preventScroll: true});
@@ -158,20 +138,27 @@ export function keys(view) {
   };
   const draw = () => {
     found.replaceChildren(search.refusal ? complaint(search.refusal.message) : el('div', {},
-      crumbs(search.prefix ?? '', look), list(search, look, open),
-      search.cursor !== null && button('Find more', () => findMore(search))));
+      crumbs(search.prefix ?? '', look), list(search, look, open)));
     mark();
   };
   const findMore = async (own) => {
-    own.refusal = await searchOn(own).catch((refusal) => refusal);
-    if (own === search) { // otherwise a later search has replaced this one
-      draw();
+    const drawOwn = () => own === search && draw(); // A later search may have replaced this one.
+    if (!own.isRunning) {
+      own.isRunning = true;
+      own.listed += LISTED_MOST;
+      own.refusal = await searchOn(own, drawOwn).catch((refusal) => refusal);
+      own.isRunning = false;
+      drawOwn();
     }
   };
-  const restart = (wanted) => {
-    search = {...wanted, db: Number(db.value), type: type.value, skipShards: downShards(), cursor: '0',
-      found: new Set(), refusal: null};
-    findMore(search);
+  const restart = (query) => {
+    if (search !== null) {
+      search.isRunning = false;
+    }
+    const own = search = {...query, db: Number(db.value), type: type.value, skipShards: downShards(), cursor: '0',
+      found: new Set(), listed: 0, facts: new FactCells(Number(db.value)), refusal: null, isRunning: false,
+      findMore: () => findMore(own)};
+    findMore(own);
   };
   /** Searches again when a shard has failed or returned, or if the cluster was unavailable. */
   const followShards = () => {
@@ -179,33 +166,36 @@ export function keys(view) {
       restart(search);
     }
   };
-  const describeKind = () => {
-    text.placeholder = kind.value === 'pattern' ? 'user:*:name, h?llo, [ab]*' : '';
+  const look = (prefix) => {
+    const query = byPrefix(prefix);
+    text.value = query.text;
+    restart(query);
   };
-  const begin = (wanted) => {
-    kind.value = wanted.prefix === null ? 'pattern' : 'prefix';
-    text.value = wanted.text;
-    describeKind();
-    restart(wanted);
+  const searchTyped = () => restart(readQuery(text.value));
+  const deleteTyped = async () => {
+    searchTyped(); // The field may have changed since the last search.
+    await deleteMatching(search);
+    if (view.contains(frame)) {
+      choose(null);
+      restart(search);
+    }
   };
-  const look = (prefix) => begin(byPrefix(prefix));
-  kind.addEventListener('change', describeKind);
   db.addEventListener('change', () => {
     choose(null);
     look('');
   });
-  type.addEventListener('change', () => begin(search));
+  type.addEventListener('change', searchTyped);
   view.append(el('h1', {}, 'Keys'),
     el('form', {class: 'bar', role: 'search', onsubmit: (event) => {
       event.preventDefault();
-      begin(kind.value === 'pattern' ? byPattern(text.value) : byPrefix(readName(text.value)));
+      searchTyped();
     }},
-    el('label', {}, 'Search by', kind), el('label', {}, 'Search for', text),
+    el('label', {class: 'wide'}, 'Prefix or pattern', text),
     el('label', {}, 'Key type', type), el('label', {}, 'Database', db),
     el('button', {type: 'submit'}, 'Search'), button('New key', () => addKey(Number(db.value), (key) => {
       restart(search);
       open(key);
-    }), {class: 'first'})),
+    }), {class: 'first'}), button('Delete matching keys', deleteTyped, {class: 'danger'})),
     frame);
   const [, linkedDb, linkedKey] = location.hash.match(/^#keys\/(\d|1[0-5])\/(.*)/) ?? [];
   db.value = linkedDb ?? '0';
@@ -214,5 +204,8 @@ export function keys(view) {
     open(unescape(toBytes(linkedKey)));
   }
   listeners.add(followShards);
-  return () => listeners.delete(followShards);
+  return () => {
+    search.isRunning = false;
+    listeners.delete(followShards);
+  };
 }

@@ -1,24 +1,16 @@
 // memory.js -- where this node's memory goes: by type, by key prefix, and the largest keys.
 
-import {showName, size, toUrl} from './bytes.js';
+import {count, counted, showName, size, toUrl} from './bytes.js';
 import {get} from './node.js';
-import {button, complaint, crumbs, databaseOptions, el, keyLink, showType, table} from './parts.js';
+import {button, complaint, crumbs, databaseOptions, el, keyLink, share, showType, table} from './parts.js';
 
 const SAMPLES = [10000, 100000, 1000000];
 const ANSWER_MS = 60000;
 
-const count = (number) => number.toLocaleString('en');
-
-function share(bytes, total) {
-  const percent = 100 * bytes / total;
-  return el('span', {class: 'share'}, el('meter', {max: total, value: bytes, 'aria-hidden': 'true'}),
-    percent < 1 ? '< 1 %' : `${Math.round(percent)} %`);
-}
-
 function summary({complete, sampledKeys, totalKeys, keys, bytes}) {
   const basis = complete ? `all ${count(totalKeys)}` : `a sample of ${count(sampledKeys)} of ${count(totalKeys)}`;
   return el('p', {role: 'status'},
-    el('strong', {}, keys === 0 ? 'No keys were found.' : `About ${size(bytes)} in ${count(keys)} ${keys === 1 ? 'key' : 'keys'}.`),
+    el('strong', {}, keys === 0 ? 'No keys were found.' : `About ${size(bytes)} in ${counted(keys, 'key')}.`),
     totalKeys > 0 && ` This is an estimate from ${basis} keys.`,
     !complete && ' A sample can miss a few very large keys.');
 }

@@ -124,7 +124,10 @@ function decode(value) {
 }
 
 /** Has the node carry out a command. Words and strings of the reply are bytes (bytes.js), a map is a
- * Map. skipShards lists the shards that a SCAN omits. Throws a Refusal. */
+ * Map. skipShards lists the shards that a SCAN omits. Throws a Refusal.
+ * @param {unknown[]} words
+ * @param {{db?: number, local?: boolean, skipShards?: string[], milliseconds?: number}} options
+ * @returns {Promise<any>} */
 export async function call(words, {db = 0, local = false, skipShards = [], milliseconds = ANSWER_MS} = {}) {
   const query = `encoding=base64${db === 0 ? '' : `&db=${db}`}${local ? '&local=true' : ''}` +
     (skipShards.length === 0 ? '' : `&skipShards=${skipShards.join()}`);

@@ -54,6 +54,17 @@ export function table(caption, columns, rows) {
       el('td', {'data-column': columns[i]}, cell))))));
 }
 
+/** A bar with the percentage that a part has of the total. */
+export function share(part, total) {
+  const percent = 100 * part / total;
+  return el('span', {class: 'share'}, el('meter', {max: total, value: part, 'aria-hidden': 'true'}),
+    percent < 1 ? '< 1 %' : `${Math.round(percent)} %`);
+}
+
+export function searchField(placeholder) {
+  return el('input', {type: 'search', placeholder, spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off'});
+}
+
 /** A button for all keys, and one for each part of a prefix. A click calls look with that prefix. */
 export function crumbs(prefix, look) {
   const parts = prefix.split(/(?<=:)/).filter((part) => part.endsWith(':'));

@@ -12,8 +12,11 @@ const GAP_MS = 3000;
 /** Told after each answer: {info, members} or {refusal}. A sharded cluster adds {shards}, the reply
  * of /cluster/shards, or {shardsRefusal}. */
 export const listeners = new Set();
-/** The last answer. */
+/** The last answer.
+ * @type {Record<string, any>} */
 export let latest = {};
+/** Resolves once latest has an answer or a refusal. */
+export const firstAnswer = new Promise((resolve) => listeners.add(resolve));
 /** {at, info} each, oldest first; info is null where there was no answer. */
 export const history = [];
 
@@ -26,6 +29,12 @@ export function where(db) {
 export function downShards() {
   const {shard_number: own, shard_unreachable: others = ''} = latest.info ?? {};
   return [...others.split(','), where(0).local && own].filter(Boolean).sort((a, b) => a - b);
+}
+
+/** Explains what the shards that are down mean for their keys, such as "not listed". */
+export function describeDown(shards, effect) {
+  return shards.length === 1 ? `Shard ${shards[0]} is down, so its keys are ${effect}.`
+    : `Shards ${shards.join(', ')} are down, so their keys are ${effect}.`;
 }
 
 /** The URL of a member's console, with this page's scheme; null if the member has none. */

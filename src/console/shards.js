@@ -1,24 +1,16 @@
 // shards.js -- all shards of a sharded cluster: who owns which slots, their load, and the moves.
 
-import {size} from './bytes.js';
+import {count, size} from './bytes.js';
 import {complaint, el, table} from './parts.js';
 import {consoleOf, latest, listeners} from './pulse.js';
+import {rangesOf, SLOTS} from './slots.js';
 import {isNearlyFull, percentUsed} from './verdict.js';
 
-const SLOTS = 16384;
 const ROW_SLOTS = 4096;
 const COLOURS = 8; // as in style.css
 const RANGES_SHOWN = 6;
 const PHASES = {planned: 'waiting to start', copying: 'copying keys', frozen: 'handing over',
   released: 'finishing', thawed: 'rolling back'};
-
-const count = (number) => number.toLocaleString('en');
-
-/** "0-99,105" as [[0, 99], [105, 105]]. */
-function rangesOf(slots) {
-  return slots.split(',').filter(Boolean).map((range) => range.split('-').map(Number))
-    .map(([first, last = first]) => [first, last]);
-}
 
 function describeSlots({slots, slotsCount}) {
   const ranges = slots.split(',');

@@ -41,13 +41,14 @@ def run_steps(subject: Any, steps: Sequence[Callable[[Any], None]]) -> int:
     passed = 0
     for step in steps:
         name = step.__name__.replace("_", " ")
+        begin = time.monotonic()
         try:
             step(subject)
         except (AssertionError, RuntimeError, OSError):
             print(f"FAILED {name}\n{traceback.format_exc()}")
             break
         passed += 1
-        print(f"ok     {name}", flush=True)
+        print(f"ok     {name} ({time.monotonic() - begin:.1f} s)", flush=True)
     print(f"{passed} passed, {len(steps) - passed} failed")
     return 0 if passed == len(steps) else 1
 
@@ -243,7 +244,7 @@ class Browser:
 
     def choose(self, label: str, option: str) -> None:
         """By the keys that begin it, as the list of a select is drawn by the system."""
-        self.evaluate(f"({FIND})({json.dumps(label)}, 'select')[0].focus()")
+        self.comes_true(f"({FIND})({json.dumps(label)}, 'select').some((select) => (select.focus(), true))")
         for letter in option:
             self._ask("Input.dispatchKeyEvent", type="char", text=letter)
 

@@ -341,7 +341,7 @@ class Person:
             browser.click(shown)
             browser.reads(f"value {number}.")
         self.keep("names")
-        browser.write("Search for", r"odd:a\x20\x20")
+        browser.write("Prefix or pattern", r"odd:a\x20\x20")
         browser.enter()
         browser.reads("\n1 key\n")
 
@@ -374,11 +374,9 @@ class Person:
         browser = self.browser
         self.node.text("MSET", "cart:7:sum", "1", "cart:8:sum", "2", "cart:8:note", "3", "star*", "4")
         browser.click("Keys")
-        browser.reads("Search by")
-        browser.choose("Search by", "Pattern")
         for pattern, found in ((r"*\*", ["star*"]), (r"*\u{202e}*", [r"odd:\u{202e}txt.exe"]),
                                ("none*", []), ("c?rt:[7-9]:s*", ["cart:7:sum", "cart:8:sum"])):
-            browser.write("Search for", pattern)
+            browser.write("Prefix or pattern", pattern)
             browser.enter()
             browser.comes_true("JSON.stringify([...document.querySelectorAll('.keys button')].map((key) => "
                                f"key.textContent)) === JSON.stringify({json.dumps(found)})")

@@ -74,7 +74,7 @@ class Visit:
         self.browser.open(f"http://127.0.0.1:{self.cluster.running(0).http}/#backup")
         self.browser.reads("To back up all shards")
         assert "Download" not in self.browser.text(), self.browser.text()
-        _, *words, _ = self.browser.evaluate("document.querySelector('.line code').textContent").split()
+        _, *words, _ = self.browser.evaluate("document.querySelectorAll('.line code')[1].textContent").split()
         file = self.cluster.directory / "all.backup"
         subprocess.run([self.cluster.build / "quorumctl", *words, file], check=True, capture_output=True)
         assert file.exists()
