@@ -163,7 +163,7 @@ def test_unsupported_indexes_are_named(client, load):
     assert "1 search indexes of version 28" in load(rdb(indexes(index("later"), version=28)), status=1)
 
 
-def test_replicated_commands_are_translated(cluster, client, load):
+def test_replicated_commands_are_translated(client, load):
     create = "FT._CREATEIFNX {} PREFIX 1 doc: SCHEMA a TAG".format
     output = load(aof(
         create("flushed"), "FLUSHALL", create("idx"), create("idx"), "HSET doc:1 a x b y", "HSET doc:2 b y",
@@ -179,8 +179,5 @@ def test_replicated_commands_are_translated(cluster, client, load):
     assert "GEOSHAPE is not supported" in load(refused, "--force", status=1) and names(client) == "idx"
 
     dropping = aof(create("idx"), "HSET doc:1 a x", "SET other 1", "FT._DROPIFX idx")
-    if len(cluster.shards) > 1:
-        assert "it deletes keys that it does not name" in load(dropping, "--force", status=1)
-    else:
-        load(dropping, "--force")
-        assert names(client) == "" and client.ask("KEYS", "*") == [b"other"]
+    load(dropping, "--force")
+    assert names(client) == "" and client.ask("KEYS", "*") == [b"other"]
