@@ -67,6 +67,7 @@ def count_loads(node: Node, *command: object) -> int:
     return figure(node, "cold_reads") - before
 
 
+@pytest.mark.long
 def test_a_stream_of_ten_times_the_memory_survives_a_restart_a_transfer_and_a_slot_move(new_cluster):
     cluster = new_cluster(1, ["--snapshot-trailing-bytes=1"])
     node = filled(cluster)
@@ -88,6 +89,7 @@ def test_a_stream_of_ten_times_the_memory_survives_a_restart_a_transfer_and_a_sl
     assert [figure(node, "cold_blocking_reads") for node in cluster.nodes] == [0] * len(cluster.nodes)
 
 
+@pytest.mark.long
 def test_backups_the_archive_and_an_export_have_the_whole_stream(new_cluster, build, tmp_path):
     cluster = new_cluster(1)
     filled(cluster, ENTRIES // 2)
