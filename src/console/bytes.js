@@ -83,7 +83,7 @@ export function unescapeBytes(text) {
   return toBytes(text).replace(ESCAPE, (_, code) => meaningOf(code) ?? code);
 }
 
-/** Converts a typed name to bytes, and passes the meaning of each escape through write. The escapes are those
+/** Converts a typed name to bytes, and calls write with the bytes that each escape stands for. The escapes are those
  * of showName and of glob patterns. A backslash that begins no escape stays, as in App\Models. */
 export function replaceEscapes(text, write) {
   return toBytes(text).replace(ESCAPE, (all, code) => write(meaningOf(code) ?? ('\\*?[]^-'.includes(code) ? code : all)));

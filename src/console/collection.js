@@ -15,7 +15,7 @@ import {ADD, changeIfSame, dropFromList} from './writes.js';
  * @property {string} type
  * @property {number} db
  * @property {() => void} again Shows the key again after a change.
- * @property {{text?: string, column?: string, group?: string}} kept The choices of the user, which survive that. */
+ * @property {{text?: string, column?: string, group?: string}} kept The user's choices, which stay when the key is shown again. */
 /** @typedef {(about: OpenKey, from: string, size: number, pattern?: string) => Promise<Page>} Loader */
 /** @typedef {object} Editable
  * @property {string[]} columns
@@ -23,7 +23,7 @@ import {ADD, changeIfSame, dropFromList} from './writes.js';
  * @property {(key: string, row: string[], value: string, db: number) => Promise<unknown>} [set]
  * @property {(key: string, row: string[], db: number) => Promise<unknown>} remove */
 /** @typedef {Editable & {length: string, load: Loader, scan?: Loader, searched: string[]}} Kind
- * scan has the node match the first column. The page itself searches the column Value. */
+ * With scan, the node matches a pattern against the first column. The page itself searches the column Value. */
 
 const SEARCH_STEP = 1000, STEP_BYTES = 256 << 10;
 

@@ -123,7 +123,7 @@ class Deletion {
     ], [this.starter(`Delete ${counted(total, 'key')}`), this.closer('Cancel')]);
   }
 
-  /** A key may have another type than in the preview, so a type needs a second scan. */
+  /** A key's type may have changed since the preview, so a deletion that is limited to one type scans again. */
   async* batches() {
     if (this.scope.type === '') {
       yield* batchesOf(this.keys);

@@ -16,8 +16,8 @@ for i, key in ipairs(ARGV) do
 end
 return out`;
 
-/** Returns the keys to declare so that the script runs in a shard: an unused name of that shard, unless it
- * is this node's. The name extends a listed key, so a user who is limited to a prefix may declare it.
+/** A script runs in the shard of its declared keys. This returns an unused name in the wanted shard, or no key for
+ * this node's shard. The name extends a listed key, so a user who is limited to a prefix may declare it.
  * @param {number} shard @param {string} key */
 function routeTo(shard, key) {
   if (shard === (latest.shards?.shard ?? 0)) {

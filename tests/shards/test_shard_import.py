@@ -13,6 +13,7 @@ import mirrored
 import resp
 from inputs import YEAR_2100_MS
 from lib.cluster import Client, Cluster, Follower, eventually, free_port, wait_until
+from lib.resp import encode
 from rig import SUCCESS, Import, ask, source_server
 
 RANGES = [(0, 5460), (5461, 10922), (10923, 16383)]  # with the keys b, c and a
@@ -102,6 +103,23 @@ def test_files_are_spread_over_three_shards(new_cluster):
             run.expect(1, '"SWAPDB" "0" "3"', "all shards", "The cluster is unchanged")
         assert contents(leaders(cluster)) == before
         assert cluster.running(0).ask("QUORUM", "REBALANCE-LOCK", "test", "0") == b"OK"
+
+
+@pytest.mark.one_topology(3, "values move between shards")
+@pytest.mark.long
+def test_a_batch_that_moves_more_values_than_fit_into_memory_is_split(new_cluster, tmp_path):
+    cluster = new_cluster(1, ["--maxmemory=64mb", "--maxdata=2gb"])
+    value = os.urandom(512 << 10)
+    names = [(cluster.key_in(0, f"old-{i}-"), cluster.key_in(1, f"new-{i}-")) for i in range(400)]
+    with (tmp_path / "moves.aof").open("wb") as file:
+        file.writelines(encode("SET", old, value) for old, _ in names)
+        file.writelines(encode(*command) for pair in names
+                        for command in (["RENAME", *pair], ["SELECT", 1], ["INCR", "moves"], ["SELECT", 0]))
+    with importing(cluster, tmp_path / "moves.aof") as run:
+        run.expect(0, "1200 changes", "not taken: 0")
+    with cluster.client() as client:
+        assert client.ask("DBSIZE") == 400 and all(client.ask("GET", new) == value for _, new in names)
+        assert client.pipeline([("SELECT", 1), ("GET", "moves")])[1] == b"400"
 
 
 # ---- A Redis Cluster ----

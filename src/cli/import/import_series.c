@@ -41,7 +41,7 @@ static bool adds_samples(struct slice verb)
     return is_counter(verb) || slice_is_word(verb, "ts.add") || slice_is_word(verb, "ts.madd");
 }
 
-/* A server records RENAMENX only if it has renamed the key. */
+/* RENAMENX counts as RENAME, because a server records it only if it has renamed the key. */
 static bool is_renaming(struct slice verb)
 {
     return slice_is_word(verb, "rename") || slice_is_word(verb, "renamenx") ||

@@ -11,7 +11,7 @@
 #include "cli/import/import_target.h"
 #include "wire/resp_parser.h"
 
-/* Why changes cannot follow, if report->has_rule_across_shards is set and no command can cross. */
+/* Why an import stops if report->has_rule_across_shards is set, and target->can_cross is not. */
 extern const char import_rule_across_shards[];
 
 /* Each records in the report what it learns from any key of a file, or from any command. */

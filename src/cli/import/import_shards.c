@@ -327,26 +327,6 @@ static bool take_turn(struct import_shards *shards, const struct import_other *o
     return true;
 }
 
-static void pass_marker(struct import_target *from, struct import_target *to)
-{
-    memcpy(to->marker, from->marker, sizeof(to->marker));
-    to->has_marker = from->has_marker;
-    to->done = from->done;
-    from->has_marker = false;
-}
-
-static enum ctl_exit send_across(struct import_target *target)
-{
-    struct import_target *across = &target->shards->across.target;
-    struct import_target *carrier = &target->shards->carrier->target;
-    across->is_once = target->is_once;
-    across->other = target->other;
-    pass_marker(carrier, across);
-    const enum ctl_exit answer = import_one_send(across);
-    pass_marker(across, carrier);
-    return answer;
-}
-
 enum ctl_exit import_shards_send(struct import_target *target)
 {
     struct import_shards *shards = target->shards;
@@ -362,5 +342,5 @@ enum ctl_exit import_shards_send(struct import_target *target)
     for (uint32_t i = 0; i < shards->count && answer == CTL_OK; i++) {
         answer = shards->each[i].answer;
     }
-    return answer == CTL_OK ? send_across(target) : answer;
+    return answer == CTL_OK ? import_across_send(target) : answer;
 }

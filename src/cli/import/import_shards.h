@@ -19,6 +19,7 @@ struct import_shard {
     struct import_shards *all;
     const struct ctl_shard *view;
     bool refuses_cross_slot;
+    bool must_split;     /* for across: the cluster has refused the batch as a whole */
     struct fiber *fiber; /* sends its batch while other shards send theirs */
     bool is_sending;     /* in the fiber */
     struct pollfd awaited;
@@ -32,7 +33,7 @@ struct import_shards {
     uint8_t owners[HASH_SLOTS];       /* indexes into each */
     struct import_target *sole_owner; /* of all slots; NULL: they are spread */
     /* Takes the commands that need several shards, and all later ones until the next flush. It is a
-     * second connection to one of the shards, and lets that shard's node forward. */
+     * second connection to one shard, without CLIENT ROUTING SHARD, so it can use any key. */
     struct import_shard across;
     struct import_shard *carrier; /* that shard, whose marker both connections use */
     struct ctl_link link;         /* for the lock */
@@ -55,8 +56,11 @@ void import_shards_close(struct import_target *target);
 /* Connects to a node of the shard, if possible to its leader. */
 enum outcome import_shard_connect(struct import_shard *shard, char *error);
 
-/* Sends the batches of all shards at the same time, and after their replies the batch across. */
+/* Sends the batches of all shards at the same time, and then calls import_across_send. */
 enum ctl_exit import_shards_send(struct import_target *target);
+
+/* Sends the batch of shards->across. It is in import_across.c. */
+enum ctl_exit import_across_send(struct import_target *target);
 
 /* While shard->is_sending: lets the other shards go on, and returns the events of the connection.
  */

@@ -359,7 +359,7 @@ static void settle(struct import_target *target, struct slice replies)
 
 /* ---- What may be done twice ---- */
 
-static bool is_select(const struct import_target *target, uint32_t number)
+bool import_one_is_select(const struct import_target *target, uint32_t number)
 {
     return number == 0 ||
            target->commands[number].database != target->commands[number - 1].database;
@@ -382,7 +382,8 @@ static enum outcome send_part(struct import_target *target, uint32_t first, uint
     }
     buf_append_slice(in, buf_slice(&part));
     buf_deinit(&part);
-    bool has_no_database = outcome == OUTCOME_DONE && is_select(target, first) && error[0] != '\0';
+    bool has_no_database =
+        outcome == OUTCOME_DONE && import_one_is_select(target, first) && error[0] != '\0';
     return has_no_database ? OUTCOME_END : outcome;
 }
 
@@ -394,8 +395,8 @@ static enum outcome send_plainly(struct import_target *target, char *error)
     enum outcome outcome = OUTCOME_DONE;
     for (uint32_t first = 0; first < target->commands_count && outcome == OUTCOME_DONE;) {
         uint32_t end = first + 1;
-        while (!is_select(target, first) && end < target->commands_count &&
-               !is_select(target, end)) {
+        while (!import_one_is_select(target, first) && end < target->commands_count &&
+               !import_one_is_select(target, end)) {
             end++;
         }
         outcome = send_part(target, first, end, &in, error);
@@ -415,9 +416,7 @@ static void count_text(const struct import_target *target, char out[NUMBER_INT64
     out[number_format_uint64(target->done + 1, out)] = '\0';
 }
 
-/* Finds out whether an earlier try was done after all; false: no answer. The key is watched before
- * it is looked at, so that what comes later still undoes the next try. */
-static bool look_for_marker(struct import_target *target, bool *is_done, char *error)
+bool import_one_find_marker(struct import_target *target, bool *is_done, char *error)
 {
     const char *watch[] = {"WATCH", target->marker};
     const char *get[] = {"GET", target->marker};
@@ -441,8 +440,7 @@ static void put_transaction(struct import_target *target, bool is_first, struct 
     const char *const watch[] = {"WATCH", target->marker};
     const char *const ping[] = {"PING"};
     const char *const multi[] = {"MULTI"};
-    /* The time is for a program that is killed: nobody else would remove the key. */
-    const char *const set[] = {"SET", target->marker, count, "EX", "3600"};
+    const char *const set[] = {"SET", target->marker, count, "EX", IMPORT_MARKER_SECONDS};
     const char *const remove[] = {"DEL", target->marker};
     const char *const exec[] = {"EXEC"};
     put_select(out, 0);
@@ -511,7 +509,7 @@ static enum outcome send_once(struct import_target *target, bool is_first, char 
 
 /* ---- Until it is done ---- */
 
-static enum outcome try_batch(struct import_target *target, bool is_first, char *error)
+enum outcome import_one_try_batch(struct import_target *target, bool is_first, char *error)
 {
     if (!target->is_once) {
         return send_plainly(target, error);
@@ -526,7 +524,7 @@ static enum outcome try_batch(struct import_target *target, bool is_first, char 
         target->has_marker = true;
     }
     bool is_done = false;
-    if (!is_first && !look_for_marker(target, &is_done, error)) {
+    if (!is_first && !import_one_find_marker(target, &is_done, error)) {
         return OUTCOME_AGAIN;
     }
     if (is_done) { /* what it refused, nobody knows any more */
@@ -567,7 +565,7 @@ enum ctl_exit import_target_persist(struct import_target *target, import_attempt
 enum ctl_exit import_one_send(struct import_target *target)
 {
     enum ctl_exit answer =
-        target->commands_count > 0 ? import_target_persist(target, try_batch) : CTL_OK;
+        target->commands_count > 0 ? import_target_persist(target, import_one_try_batch) : CTL_OK;
     if (answer == CTL_OK) {
         target->done += target->is_once && target->commands_count > 0;
         import_one_drop(target);

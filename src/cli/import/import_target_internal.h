@@ -10,6 +10,9 @@ enum { ANSWER_MS = 30000 };
 /* The source is served at least this often while the cluster is waited for. */
 enum { TICK_MS = 500 };
 
+/* The marker expires, because nothing else would remove it if the import is killed. */
+#define IMPORT_MARKER_SECONDS "3600"
+
 enum outcome {
     OUTCOME_DONE,
     OUTCOME_AGAIN, /* not done, or nobody knows */
@@ -47,8 +50,18 @@ enum ctl_exit import_one_resume_expiry(struct import_target *target);
 /* A command of the batch, as RESP. */
 struct slice import_one_command(const struct import_target *target, uint32_t number);
 
+/* Whether a command of the batch is a SELECT that import_target_add has inserted. */
+bool import_one_is_select(const struct import_target *target, uint32_t number);
+
 /* Says that a command was refused: by its key, and by its name unless that is RESTORE. */
 void import_one_note_refusal(struct import_target *target, uint32_t number, const char *error);
+
+/* Finds out whether an earlier attempt has committed the batch, and returns false if there is no
+ * answer. It watches the marker first, so a later commit aborts the next transaction. */
+bool import_one_find_marker(struct import_target *target, bool *is_done, char *error);
+
+/* One attempt to send the batch, for import_target_persist. */
+enum outcome import_one_try_batch(struct import_target *target, bool is_first, char *error);
 
 /* Sends the batch, if there is one, and waits for the replies. */
 enum ctl_exit import_one_send(struct import_target *target);

@@ -129,7 +129,7 @@ void call_look(struct replica *replica, const struct call *call, struct call_ans
         answer->lent = bytes_get_bytes(&reader, lent_end - watches_end);
         answer->slots = bytes_get_bytes(&reader, bytes_left(&reader));
     }
-    /* The log's clock stands still in an idle shard. Under a lock, it shows the grant. */
+    /* The log's clock stands still in an idle shard. Under a lock, it is the time of the grant. */
     struct command_context read;
     replica_prepare_read(replica, &read);
     answer->clock_ms = (replica->calls->locks.holder != NULL ? read.now_ms : read.estimate_ms) -
