@@ -221,6 +221,15 @@ def test_commands_are_replayed_and_linked_series_are_renamed(rig):
     assert info(rig, "{k}b")["rules"] == [] and rig("EXISTS", "{k}total") == 0
 
 
+def test_a_rename_leaves_other_rules_as_they_are_or_names_the_key(rig):
+    lines = ["TS.CREATE {k}a", "TS.CREATE {k}sum", "TS.CREATE {k}late", "TS.CREATERULE {k}a {k}sum AGGREGATION sum 100",
+             "TS.ADD {k}a 10 1", "TS.CREATERULE {k}a {k}late AGGREGATION count 100"]
+    rig.load(aof(*lines, "RENAME {k}sum {k}total", "TS.ADD {k}a 110 2", "TS.ADD {k}a 210 4"))
+    assert samples_of(rig, "{k}total") == [(0, 1), (100, 2)] and samples_of(rig, "{k}late") == [(100, 1)]
+    rig.empty()
+    rig.load(aof(*lines, "TS.ADD {k}a 20 2", "RENAME {k}sum {k}total"), 1, "the open bucket of a compaction rule has changed")
+
+
 class Source(socketserver.StreamRequestHandler):
     """Plays a server with RedisTimeSeries that sends the server's data and has its options."""
 

@@ -146,13 +146,18 @@ bool import_series_check_options(struct import_control *control)
 
 /* The script deletes the rules of a series, and creates them again for its new name. A new rule has
  * no open bucket, so the script writes the newest sample again, which computes that bucket. The
- * rules that had none are created after that. A rule in its first bucket thereby gains the earlier
- * samples of that bucket. MOVE ends the rules, as it does in Redis. */
+ * rules that had none are created after that. That write reaches all rules of the source, so all
+ * are treated alike. A rule in its first bucket thereby gains the earlier samples of that bucket,
+ * which the script reports. MOVE ends the key's rules, as it does in Redis. */
 static const char rename_script[] =
     "local old, new, call = KEYS[1], KEYS[2], redis.call "
     "local function info(key, name) "
     "  local all = call('TS.INFO', key) "
     "  for i = 1, #all, 2 do if all[i].ok == name then return all[i + 1] end end "
+    "end "
+    "local function latest(key) "
+    "  local sample = call('TS.GET', key, 'LATEST') "
+    "  return sample[1], sample[2] and sample[2].ok "
     "end "
     "if old == new and ARGV[1] ~= 'MOVE' then return 0 end "
     "if ARGV[1] ~= 'MOVE' then call('UNLINK', new) end "
@@ -160,8 +165,9 @@ static const char rename_script[] =
     "if call('TYPE', old).ok == 'TSDB-TYPE' then "
     "  source = info(old, 'sourceKey') or old "
     "  for _, rule in ipairs(info(source, 'rules')) do "
-    "    if source == old or rule[1] == old then "
-    "      rule.is_open = call('TS.GET', rule[1], 'LATEST')[1] ~= call('TS.GET', rule[1])[1] "
+    "    if ARGV[1] ~= 'MOVE' or source == old or rule[1] == old then "
+    "      rule.time, rule.value = latest(rule[1]) "
+    "      rule.is_open = rule.time ~= call('TS.GET', rule[1])[1] "
     "      call('TS.DELETERULE', source, rule[1]) "
     "      rules[#rules + 1] = rule "
     "    end "
@@ -188,6 +194,13 @@ static const char rename_script[] =
     "  call('TS.ADD', source, string.format('%.0f', time), 0, 'ON_DUPLICATE', 'FIRST') "
     "end "
     "link(false) "
+    "for _, rule in ipairs(rules) do "
+    "  local time, value = latest(rule[1] == old and new or rule[1]) "
+    "  if not reply.err and (time ~= rule.time or value ~= rule.value) then "
+    "    reply = redis.error_reply('the key was renamed, but the open bucket of a compaction rule "
+    "has changed; start the import again') "
+    "  end "
+    "end "
     "return reply";
 
 struct resp_command import_series_rename(const struct import_report *report,
