@@ -145,7 +145,6 @@ bool dump_walk_group(const struct dump_group *group, const struct dump_group_vis
 
 /* ---- Receipts ---- */
 
-/* visit may be NULL. */
 static bool walk_producers(struct bytes_reader *reader,
                            bool (*visit)(void *context, const struct stream_receipt *encoded),
                            void *context)
@@ -155,11 +154,18 @@ static bool walk_producers(struct bytes_reader *reader,
         for (uint64_t left = rdb_get_length(reader); left > 0 && !reader->bad; left--) {
             receipt.name = get_encoded(reader);
             receipt.id = dump_get_id(reader);
-            if (visit != NULL && !visit(context, &receipt)) {
+            if (!visit(context, &receipt)) {
                 return false;
             }
         }
     }
+    return true;
+}
+
+static bool note_receipt(void *has_receipts, const struct stream_receipt *encoded)
+{
+    (void)encoded;
+    *(bool *)has_receipts = true;
     return true;
 }
 
@@ -176,11 +182,12 @@ struct dump_receipts dump_get_receipts(struct bytes_reader *reader, uint32_t typ
         *idmp = DUMP_IDMP_UNUSED; /* The stream has no settings of its own. */
     }
     const uint8_t *begin = reader->at;
-    (void)walk_producers(reader, NULL, NULL);
+    bool has_receipts = false;
+    (void)walk_producers(reader, note_receipt, &has_receipts);
     receipts.producers = since(reader, begin);
     idmp->added = rdb_get_length(reader);
     idmp->duplicates = rdb_get_length(reader);
-    receipts.is_used = receipts.producers.size > 1 || idmp->added > 0 || idmp->duplicates > 0 ||
+    receipts.is_used = has_receipts || idmp->added > 0 || idmp->duplicates > 0 ||
                        idmp->duration_s != DUMP_IDMP_UNUSED.duration_s ||
                        idmp->size_max != DUMP_IDMP_UNUSED.size_max;
     return receipts;

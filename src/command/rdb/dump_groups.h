@@ -85,7 +85,7 @@ bool dump_walk_group(const struct dump_group *group, const struct dump_group_vis
 struct dump_receipts {
     struct stream_idmp idmp;
     struct slice producers; /* begins with their number */
-    bool is_used;           /* it has producers, or idmp is not DUMP_IDMP_UNUSED */
+    bool is_used;           /* it has receipts, or idmp is not DUMP_IDMP_UNUSED */
 };
 
 struct dump_receipts dump_get_receipts(struct bytes_reader *reader, uint32_t type);

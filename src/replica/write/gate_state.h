@@ -44,6 +44,7 @@ struct value_gate {
     uint64_t promised_bytes; /* value_gate_note_promise */
     uint64_t flight_bytes_max;
     uint64_t generation;
+    uint64_t applied_index; /* at the last turn */
     uint64_t credited_ms;
     uint64_t peers_ready_ms; /* the last time at which no other voter's snapshot lagged */
     struct gate_allowance lanes[GATE_LANES];

@@ -216,7 +216,10 @@ bool value_gate_turn(struct replica *replica)
     const uint64_t save_ms =
         max_u64(save->took_ms > SAVE_MS_MIN ? (uint64_t)save->took_ms : SAVE_MS_MIN,
                 is_saving ? replica->now_ms - save->begun_ms : 0);
-    const bool has_released = release_applied(gate, &replica->batches);
+    /* A batch that times out also releases its weight, but that is no progress. */
+    const bool has_released =
+        release_applied(gate, &replica->batches) && replica->applied_index > gate->applied_index;
+    gate->applied_index = replica->applied_index;
     const uint64_t unsaved_bytes = unsaved.bytes + flight_bytes(&gate->lanes[GATE_CLIENTS]) +
                                    flight_bytes(&gate->lanes[GATE_CALLS]);
     /* Without a snapshot that advances, waiting helps only against promises. */

@@ -231,6 +231,34 @@ UNIT_TEST(forward_unsaved, a_closed_gate_does_not_extend_the_timeout_on_disks_th
     expect_timeout_after_hang();
 }
 
+/* The follower's write hangs in the leader's log, so the leader's own writes stay unsent. */
+UNIT_TEST(forward_unsaved, a_write_that_times_out_does_not_extend_the_timeout_of_later_ones)
+{
+    store_values("'SET',k,v");
+    struct lab_node *node = shard_lab_leader(1);
+    const uint64_t timeout_ms = node->replica->options.request_timeout_ms;
+    struct lab_client clients[2];
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_disk_stall(&node->lab->nodes[i].disk, node->lab->now_ms, 3 * timeout_ms);
+    }
+    lab_client_open(&clients[0], find_follower(), NULL);
+    lab_client_open(&clients[1], node, NULL);
+    (void)forward_lab_say(&clients[0], "INCR c");
+    shard_lab_run(PROMPT_MS);
+    (void)forward_lab_say(&clients[1], "APPEND {c}0 x");
+    shard_lab_run(timeout_ms / 2);
+    start_writers(node, "APPEND {c}", "x");
+    shard_lab_run(timeout_ms + PROMPT_MS);
+    CU_ASSERT(strncmp(lab_client_hear(&writers[WRITERS - 1], 0), "-UNKNOWN ", 9) == 0);
+    lab_client_deinit(&clients[0]);
+    lab_client_deinit(&clients[1]);
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        lab_client_deinit(&writers[i]);
+    }
+    shard_lab_run(20000);
+    shard_lab_close();
+}
+
 UNIT_TEST(forward_unsaved, a_busy_script_that_turns_heavy_does_not_time_out)
 {
     turn_busy_script_heavy();
