@@ -21,7 +21,7 @@ from pathlib import Path
 
 RELEASED = "01113e35"
 # A commit whose lint stage has passed in CI. Advance it only to another such commit.
-PASSED = "cda5bb9b"
+PASSED = "42e7c8e3"
 # JavaScript and Python files in src must have types unless this commit has them.
 UNTYPED = "680aa60e"
 KEPT = Path("build/lint")
