@@ -324,7 +324,7 @@ def test_a_moving_key_appears_exactly_once(new_cluster):
         reader = threading.Thread(target=query_until_done)
         reader.start()
         try:
-            for shard in (1, 2, 0):
+            for shard in (1, 2, 0) * 10:  # A slot has to freeze between two steps of a query.
                 cluster.move("0-4000", shard)
         finally:
             is_done.set()

@@ -136,6 +136,19 @@ static bool find_supplied_bucket(const struct link_piece *piece, struct slice ke
     return true;
 }
 
+bool series_find_open_bucket(struct command_context *context, struct slice name,
+                             struct slice destination, struct sample *out)
+{
+    const struct item *item = keyspace_peek(context->keyspace, context->database, name);
+    struct series source = {0};
+    struct rule rule;
+    const bool is_open = !keyspace_hides(context->keyspace, name) &&
+                         series_open_item(context->keyspace, item, &source) &&
+                         rule_find(&source, destination, &rule) && rule_open_sample(&rule, out);
+    command_charge(context, meter_lookup_steps(name) + meter_lookup_steps(source.rules));
+    return is_open;
+}
+
 bool series_find_latest(struct command_context *context, struct slice key,
                         const struct series *series, struct series_edit *out)
 {
@@ -143,8 +156,11 @@ bool series_find_latest(struct command_context *context, struct slice key,
     struct sample sample;
     const bool is_supplied = context->link_piece != NULL && has_remote_source(context, series);
     const enum link link = is_supplied ? LINK_STALE : link_from(context, key, series, &rule);
-    const bool is_open = is_supplied ? find_supplied_bucket(context->link_piece, key, &sample)
-                                     : link == LINK_LIVE && rule_open_sample(&rule, &sample);
+    /* A move may have frozen a local source since the first step, which did not ask for it. */
+    const bool is_open = is_supplied
+                             ? find_supplied_bucket(context->link_piece, key, &sample) ||
+                                   series_find_open_bucket(context, series->source, key, &sample)
+                             : link == LINK_LIVE && rule_open_sample(&rule, &sample);
     *out = is_open && (series->newest.count == 0 || sample.time > series->newest.last.time)
                ? series_edit_of(sample)
                : (struct series_edit){0};

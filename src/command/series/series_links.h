@@ -49,6 +49,11 @@ void series_reply_buckets(struct command_context *context);
 /* Whether the user may write a destination, which needs the same permission as its source. */
 bool series_may_write(const struct command_context *context, struct slice destination);
 
+/* Finds the open bucket of a source's rule for a destination, if this shard has that source. A
+ * move may have frozen its slot, so the caller must have locked all shards. */
+bool series_find_open_bucket(struct command_context *context, struct slice name,
+                             struct slice destination, struct sample *out);
+
 /* Opens the series at an argument of TS.CREATERULE or TS.DELETERULE, perhaps only its head. False:
  * the reply has an error. */
 MUST_CHECK bool series_open_rule_end(struct command_context *context, uint32_t argument,

@@ -162,19 +162,14 @@ void series_reply_buckets(struct command_context *context)
     while (bytes_left(&list) > 0 && !list.bad) {
         const struct slice destination = bytes_get_slice(&list);
         const struct slice name = bytes_get_slice(&list);
-        const struct item *item = keyspace_peek(context->keyspace, context->database, name);
-        struct series source = {0};
-        struct rule rule;
         struct sample sample;
-        if (!keyspace_hides(context->keyspace, name) &&
-            series_open_item(context->keyspace, item, &source) &&
-            rule_find(&source, destination, &rule) && rule_open_sample(&rule, &sample)) {
+        if (series_find_open_bucket(context, name, destination, &sample)) {
             bytes_put_slice(&buckets, destination);
             bytes_put_varint(&buckets, 2 * sizeof(uint64_t));
             bytes_put_u64(&buckets, (uint64_t)sample.time);
             bytes_put_u64(&buckets, sample_bits(sample.value));
         }
-        if (!command_spend(context, meter_lookup_steps(name) + meter_lookup_steps(source.rules))) {
+        if (!command_spend(context, 0)) {
             break;
         }
     }
