@@ -4,8 +4,8 @@
  * key if they have to be. FLUSHALL and FLUSHDB go to every shard. Other commands without keys go to
  * shard 0, which passes functions, scripts and messages on.
  *
- * Any other command that needs several shards begins a batch across shards (import_shards.h), which
- * is one transaction. That needs feature level 7, and nodes without cluster-enabled.
+ * Any other command that needs several shards begins a batch across shards (import_across.c),
+ * except SWAPDB. That needs feature level 7, and nodes without cluster-enabled.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_ROUTE_H
 #define QUORUM_CLI_IMPORT_IMPORT_ROUTE_H

@@ -7,7 +7,6 @@
 #include "command/series/series_links.h"
 #include "command/series/series_support.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "kv/keyspace/keyspace_slots.h"
 #include "kv/types/container_types.h"
 #include "kv/types/hash_table.h"
 #include "wire/reply_reader.h"
