@@ -127,7 +127,7 @@ const struct value_operations value_operations_rows[VALUE_TYPE_COUNT] = {
                                 .large_encoding = VALUE_ENCODING_SKIPLIST,
                                 .element_work = 4,
                                 .apply_operation = apply_member_operation},
-    [VALUE_TYPE_SERIES] = {IN_BLOCKS, .level = LEVEL_TIME_SERIES, .may_rename = series_may_rename,
+    [VALUE_TYPE_SERIES] = {IN_BLOCKS, .level = LEVEL_TIME_SERIES, .rename = series_rename,
                            .drop_links = series_drop_links, .module_type = &series_module_type,
                            .codec_steps = 1},
 };

@@ -44,9 +44,10 @@ struct value_operations {
 
     /* ---- Links to other keys (command_links.h). NULL: the type has none. ---- */
 
-    /* Whether a key may get another name or database. False: the reply has the error. */
-    bool (*may_rename)(struct command_context *context, struct slice key);
-    /* Removes the links from a value that has just been renamed or copied to this key. */
+    /* Moves the value from the first key of a command to the second, and updates the keys that link
+     * to it. False: nothing has changed, and the reply has the error. */
+    bool (*rename)(struct command_context *context);
+    /* Removes the links from a value that has just been moved or copied to this key. */
     void (*drop_links)(struct command_context *context, uint32_t database, struct slice key);
 
     /* ---- Moves and lending (transfer/transfer.h) ---- */

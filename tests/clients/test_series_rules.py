@@ -200,21 +200,73 @@ def test_events_do_not_depend_on_the_place_of_a_partner(cluster: Cluster, client
 
 
 @SIZES
-def test_linked_series_keep_their_names(cluster: Cluster, client: Client, history: int) -> None:
-    source, destination = link(cluster, client, history)
-    for key, form in itertools.product((source, destination), ("plain", "spread", "script")):
-        for words in (("RENAME", key, f"{{{key}}}new"), ("RENAMENX", key, cluster.key_in(0)), ("MOVE", key, 1)):
-            assert "TS.DELETERULE" in run_as(cluster, form, *words), (form, words)
-    assert client("DBSIZE") == 2 + 3  # with the counters of "spread"
+@pytest.mark.parametrize("form", ["plain", "multi", "spread", "script", "numbered"])
+def test_renamed_series_keep_their_rules(cluster: Cluster, client: Client, history: int, form: str) -> None:
+    keys = list(link(cluster, client, history))
+    other = create(client, cluster.key_in(0, "other"), history)
+    client.ask(*rule(keys[0], other, "count"))
+    for key in (*keys, other):
+        client.ask("TS.ALTER", key, "LABELS", "first", key)
+    first_names = list(keys)
+    for number, (end, shard) in enumerate(itertools.product((0, 1), (1, 2, 0, None))):
+        client.ask("TS.ADD", keys[0], NOW + number, 2)
+        name = f"{{{keys[end]}}}" if shard is None else cluster.key_in(shard, f"renamed{number}")
+        assert run_as(cluster, form, ("RENAME", "RENAMENX")[number % 2], keys[end], name) in ("OK", 1)
+        keys[end] = name
+        assert links(client("TS.INFO", keys[0])) == (None, [keys[1], other])
+        assert links(client("TS.INFO", keys[1])) == links(client("TS.INFO", other)) == (keys[0], [])
+    client.ask("TS.ADD", keys[0], NOW + 10, 1)
+    assert samples(client, keys[1]) == [(0, 16)] and samples(client, other) == [(0, 8)]
+    for key, first in zip((*keys, other), (*first_names, other)):
+        assert client("TS.QUERYINDEX", f"first={first}") == [key.encode()]
 
+
+@SIZES
+def test_a_rename_ends_the_rule_of_the_series_that_it_overwrites(cluster: Cluster, client: Client, history: int) -> None:
+    for old, new in itertools.permutations(range(3), 2):
+        client.ask("FLUSHALL")
+        keys = [*link(cluster, client, history), create(client, cluster.key_in(0, "other"), history)]
+        client.ask(*rule(keys[0], keys[2], "count"))
+        client.ask("TS.ADD", keys[0], NOW, 5)
+        client.ask("RENAME", keys[old], keys[new])
+        if new == 0:
+            assert all(links(client("TS.INFO", key)) == (None, []) for key in keys if key != keys[old])
+            continue
+        source, kept = (keys[new], 3 - new) if old == 0 else (keys[0], old)
+        destination = keys[kept if old == 0 else new]
+        assert links(client("TS.INFO", source)) == (None, [destination])
+        client.ask("TS.ADD", source, NOW + 10, 1)
+        assert samples(client, destination) == [(0, 5 if kept == 1 else 1)]
+
+
+@SIZES
+def test_a_rename_does_not_revive_an_ended_rule(cluster: Cluster, client: Client, history: int) -> None:
+    source, destination = link(cluster, client, history)
+    client.ask("DEL", destination)
+    second = create(client, cluster.key_in(0, "second"))
+    client.ask(*rule(second, create(client, destination)))
+    client.ask("RENAME", source, second)  # Its ended rule names the destination, which names the overwritten series.
+    assert links(client("TS.INFO", second)) == links(client("TS.INFO", destination)) == (None, [])
+
+
+@SIZES
+def test_a_name_that_a_partner_has_no_room_for_is_refused(cluster: Cluster, client: Client, history: int) -> None:
+    keys = link(cluster, client, history)
+    for key, form in itertools.product(keys, ("plain", "spread", "script")):
+        assert "28 KB" in run_as(cluster, form, "RENAME", key, "n" * 29_000)
+    assert links(client("TS.INFO", keys[0])) == (None, [keys[1]]) and client("EXISTS", "n" * 29_000) == 0
+
+
+@SIZES
+def test_copies_and_moved_series_have_no_rules(cluster: Cluster, client: Client, history: int) -> None:
+    source, destination = link(cluster, client, history)
     client.ask("COPY", source, "copy")
     client.ask("COPY", "copy", source, "REPLACE")  # The copy has no rule, although the name is right again.
     assert links(client("TS.INFO", source)) == links(client("TS.INFO", destination)) == (None, [])
-    assert client("RENAME", destination, "renamed") == b"OK"
-
-    client.ask(*rule(source, "renamed"))
-    client.ask("DEL", "renamed")
-    assert client("MOVE", source, 1) == 1
+    for key in (source, destination):
+        client.ask(*rule(source, destination))
+        assert client.pipeline([("MOVE", key, 1), ("SELECT", 1), ("MOVE", key, 0), ("SELECT", 0)])[::2] == [1, 1]
+        assert links(client("TS.INFO", source)) == links(client("TS.INFO", destination)) == (None, [])
 
 
 def test_a_destination_needs_permission(cluster: Cluster, client: Client) -> None:
@@ -226,6 +278,11 @@ def test_a_destination_needs_permission(cluster: Cluster, client: Client) -> Non
                      [["MULTI"], ("TS.ADD", other, 2, 1), add, ["EXEC"]], [("TS.ADD", other, 3, 1), add] * 4):
         reply = cluster.client().pipeline([("AUTH", "sensor", "any"), *commands])[-1]
         assert "NOPERM" in str(reply), commands
+    for commands in ([add], [["MULTI"], ("TS.ADD", other, 4, 1), add, ["EXEC"]], [("TS.ADD", other, 5, 1), add] * 4):
+        client.ask("ACL", "LOG", "RESET")
+        client.pipeline([("AUTH", "sensor", "any"), *commands, ("AUTH", "default", "any")])
+        entries = [fields(entry) for entry in client("ACL", "LOG")]
+        assert [(entry["object"], entry["count"]) for entry in entries] == [(source, commands.count(add))], commands
     assert client("TS.GET", source) == []
     client.ask("DEL", destination)
     assert cluster.client().pipeline([("AUTH", "sensor", "any"), add])[-1] == NOW
@@ -338,7 +395,7 @@ def random_command(dice: random.Random, keys: list[str], time: int) -> tuple[Any
         ("TS.DEL", key, late, late + 5), rule(key, other, dice.choice(["avg", "twa"])),
         ("TS.DELETERULE", key, other), ("TS.GET", key, "LATEST"), ("TS.INFO", key),
         ("TS.RANGE", key, late, "+", "LATEST"), ("RENAME", key, other), ("COPY", key, other, "REPLACE"),
-        ("DEL", key), ("SET", key, "text", "NX")], [20, 5, 5, 8, 4, 10, 3, 5, 4, 4, 1, 0.5, 0.5, 0.5])[0]
+        ("DEL", key), ("SET", key, "text", "NX")], [20, 5, 5, 8, 4, 10, 3, 5, 4, 4, 4, 0.5, 0.5, 0.5])[0]
 
 
 @pytest.mark.one_topology(3, "the test compares with one shard")

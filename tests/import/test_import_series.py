@@ -221,13 +221,14 @@ def test_commands_are_replayed_and_linked_series_are_renamed(rig):
     assert info(rig, "{k}b")["rules"] == [] and rig("EXISTS", "{k}total") == 0
 
 
-def test_a_rename_leaves_other_rules_as_they_are_or_names_the_key(rig):
+def test_a_rename_keeps_the_open_buckets(rig):
     lines = ["TS.CREATE {k}a", "TS.CREATE {k}sum", "TS.CREATE {k}late", "TS.CREATERULE {k}a {k}sum AGGREGATION sum 100",
              "TS.ADD {k}a 10 1", "TS.CREATERULE {k}a {k}late AGGREGATION count 100"]
     rig.load(aof(*lines, "RENAME {k}sum {k}total", "TS.ADD {k}a 110 2", "TS.ADD {k}a 210 4"))
     assert samples_of(rig, "{k}total") == [(0, 1), (100, 2)] and samples_of(rig, "{k}late") == [(100, 1)]
     rig.empty()
-    rig.load(aof(*lines, "TS.ADD {k}a 20 2", "RENAME {k}sum {k}total"), 1, "the open bucket of a compaction rule has changed")
+    rig.load(aof(*lines, "TS.ADD {k}a 20 2", "RENAME {k}sum {k}total", "RENAME {k}a b", "TS.ADD b 110 2"))
+    assert samples_of(rig, "{k}total") == [(0, 3)] and samples_of(rig, "{k}late") == [(0, 1)]
 
 
 class Source(socketserver.StreamRequestHandler):
@@ -310,12 +311,16 @@ def test_a_redis_replica_gets_the_rules_and_then_only_the_commands_of_the_source
         later = rig("TS.INCRBY", "k", 1)
         rig("TS.DELETERULE", "k", "ksum")
         rig("TS.CREATERULE", "k", "ksum", "AGGREGATION", "max", 5)
+        rig("RENAME", "ksum", "kmax")
+        rig("DEL", "kmax")
+        rig("RENAME", "k", "l")
         rig("SET", "end", 1)
         found = []
         while (command := b" ".join(replica.read()).decode().lower()) != "set end 1":
             found += [command] * (command.split()[0] not in ("select", "ping", "multi", "exec"))
     assert found == ["ts.add k 2000 2", "ts.del k 0 10", f"ts.add k {now} 3", f"ts.incrby k 1 timestamp {later}",
-                     "ts.deleterule k ksum", "ts.createrule k ksum aggregation max 5"]
+                     "ts.deleterule k ksum", "ts.createrule k ksum aggregation max 5", "rename ksum kmax", "unlink kmax",
+                     "rename k l"]
 
 
 def test_a_transaction_follows_the_rule_that_it_restores(cluster, rig):

@@ -183,16 +183,14 @@ bool import_route_add(struct import_target *target, uint64_t database,
     const struct slice *words = command->arguments;
     struct route route = find_route(target, command);
     uint64_t *taken = &target->report->commands; /* only the first piece is counted */
-    struct slice script[IMPORT_SERIES_RENAME_WORDS];
-    const struct resp_command sent = import_series_rename(target->report, command, script);
     if (target->shards != NULL && route.shard == &target->shards->across.target) {
         /* TS.CREATERULE or RENAME may have separated the two series of a rule. */
         target->report->has_rule_across_shards |= target->report->has_seen_rule;
     }
     switch (route.way) {
     case TO_ONE:
-        put(import_target_add(route.shard, database, taken), sent.arguments[0], sent.arguments + 1,
-            sent.arguments_count - 1);
+        put(import_target_add(route.shard, database, taken), words[0], words + 1,
+            command->arguments_count - 1);
         break;
     case TO_ALL:
         for (uint32_t i = 0; i < import_target_count(target); i++, taken = NULL) {

@@ -41,17 +41,10 @@ static bool adds_samples(struct slice verb)
     return is_counter(verb) || slice_is_word(verb, "ts.add") || slice_is_word(verb, "ts.madd");
 }
 
-/* RENAMENX counts as RENAME, because a server records it only if it has renamed the key. */
-static bool is_renaming(struct slice verb)
-{
-    return slice_is_word(verb, "rename") || slice_is_word(verb, "renamenx") ||
-           slice_is_word(verb, "move");
-}
-
 bool import_series_follows_rules(struct slice verb)
 {
-    return adds_samples(verb) || slice_is_word(verb, "ts.del") || is_renaming(verb) ||
-           slice_is_word(verb, "ts.createrule");
+    return adds_samples(verb) || slice_is_word(verb, "ts.del") || slice_is_word(verb, "rename") ||
+           slice_is_word(verb, "renamenx") || slice_is_word(verb, "ts.createrule");
 }
 
 /* RedisTimeSeries may replicate TS.INCRBY and TS.DECRBY without the time that it chose. Old
@@ -140,84 +133,4 @@ bool import_series_check_options(struct import_control *control)
     }
     import_pipeline_clear(&query);
     return is_read;
-}
-
-/* ---- RENAME and MOVE ---- */
-
-/* The script deletes the rules of a series, and creates them again for its new name. A new rule has
- * no open bucket, so the script writes the newest sample again, which computes that bucket. The
- * rules that had none are created after that. That write reaches all rules of the source, so all
- * are treated alike. A rule in its first bucket thereby gains the earlier samples of that bucket,
- * which the script reports. MOVE ends the key's rules, as it does in Redis. */
-static const char rename_script[] =
-    "local old, new, call = KEYS[1], KEYS[2], redis.call "
-    "local function info(key, name) "
-    "  local all = call('TS.INFO', key) "
-    "  for i = 1, #all, 2 do if all[i].ok == name then return all[i + 1] end end "
-    "end "
-    "local function latest(key) "
-    "  local sample = call('TS.GET', key, 'LATEST') "
-    "  return sample[1], sample[2] and sample[2].ok "
-    "end "
-    "if old == new and ARGV[1] ~= 'MOVE' then return 0 end "
-    "if ARGV[1] ~= 'MOVE' then call('UNLINK', new) end "
-    "local source, rules = old, {} "
-    "if call('TYPE', old).ok == 'TSDB-TYPE' then "
-    "  source = info(old, 'sourceKey') or old "
-    "  for _, rule in ipairs(info(source, 'rules')) do "
-    "    if ARGV[1] ~= 'MOVE' or source == old or rule[1] == old then "
-    "      rule.time, rule.value = latest(rule[1]) "
-    "      rule.is_open = rule.time ~= call('TS.GET', rule[1])[1] "
-    "      call('TS.DELETERULE', source, rule[1]) "
-    "      rules[#rules + 1] = rule "
-    "    end "
-    "  end "
-    "end "
-    "local reply = call(ARGV[1], old, ARGV[2]) "
-    "if ARGV[1] == 'MOVE' then return reply end "
-    "source = source == old and new or source "
-    "local function link(is_open) "
-    "  local has_any = false "
-    "  for _, rule in ipairs(rules) do "
-    "    if rule.is_open == is_open then "
-    "      call('TS.CREATERULE', source, rule[1] == old and new or rule[1], 'AGGREGATION', "
-    "           rule[3].ok, string.format('%.0f', rule[2]), string.format('%.0f', rule[4])) "
-    "      has_any = true "
-    "    end "
-    "  end "
-    "  return has_any "
-    "end "
-    "local time = link(true) and call('TS.GET', source)[1] "
-    "if time and time >= 2^53 then " /* Lua has rounded it */
-    "  reply = redis.error_reply('the rules of a renamed time series lost their open buckets') "
-    "elseif time then "
-    "  call('TS.ADD', source, string.format('%.0f', time), 0, 'ON_DUPLICATE', 'FIRST') "
-    "end "
-    "link(false) "
-    "for _, rule in ipairs(rules) do "
-    "  local time, value = latest(rule[1] == old and new or rule[1]) "
-    "  if not reply.err and (time ~= rule.time or value ~= rule.value) then "
-    "    reply = redis.error_reply('the key was renamed, but the open bucket of a compaction rule "
-    "has changed; start the import again') "
-    "  end "
-    "end "
-    "return reply";
-
-struct resp_command import_series_rename(const struct import_report *report,
-                                         const struct resp_command *command,
-                                         struct slice words[IMPORT_SERIES_RENAME_WORDS])
-{
-    const struct slice *original = command->arguments;
-    const bool is_move = slice_is_word(original[0], "move");
-    if (!report->has_seen_rule || command->arguments_count != 3 || !is_renaming(original[0])) {
-        return *command;
-    }
-    words[0] = SLICE_LITERAL("EVAL");
-    words[1] = slice_of_string(rename_script);
-    words[2] = SLICE_LITERAL("2");
-    words[3] = original[1];
-    words[4] = original[is_move ? 1 : 2];
-    words[5] = slice_of_string(is_move ? "MOVE" : "RENAME");
-    words[6] = original[2];
-    return (struct resp_command){.arguments = words, .arguments_count = IMPORT_SERIES_RENAME_WORDS};
 }

@@ -25,12 +25,4 @@ bool import_series_check_options(struct import_control *control);
 /* Whether a command may use the other series of a rule without naming it. */
 bool import_series_follows_rules(struct slice verb);
 
-enum { IMPORT_SERIES_RENAME_WORDS = 7 };
-
-/* The cluster refuses to rename or move a linked series. If a command may do that, this returns
- * a script in its place, with words that are borrowed from it. Otherwise it returns the command. */
-struct resp_command import_series_rename(const struct import_report *report,
-                                         const struct resp_command *command,
-                                         struct slice words[IMPORT_SERIES_RENAME_WORDS]);
-
 #endif

@@ -57,6 +57,10 @@ static void run_one(struct pass *pass, size_t item, uint32_t part, const struct 
         lent->waiting = (struct waiting_script){command, at};
     }
     (void)resting_end(executor, &reply_start);
+    /* A write to a time series is traced only if it was denied the destination of a rule. */
+    if (context.denial.reason != ACL_ALLOWED && command_has(command, TRAIT_FOLLOWS_LINKS)) {
+        trace_begin(executor, &run->trace, false);
+    }
     trace_end(executor, &context);
     if (context.needs_renewal) {
         script_renewals_add(executor->renewals, &context);

@@ -64,15 +64,6 @@ static bool find_source(struct command_context *context)
     return true;
 }
 
-/* Whether the existing first key may get another name or database. False after an error. */
-static bool may_rename(struct command_context *context)
-{
-    const struct slice key = context->arguments[1];
-    const struct value_operations *operations = value_operations_of(
-        keyspace_item_type(keyspace_peek(context->keyspace, context->database, key)));
-    return operations->may_rename == NULL || operations->may_rename(context, key);
-}
-
 static void drop_links(struct command_context *context, enum value_type type, uint32_t database,
                        struct slice key)
 {
@@ -81,19 +72,24 @@ static void drop_links(struct command_context *context, enum value_type type, ui
     }
 }
 
-static void rename_key(struct command_context *context)
+/* False after an error. */
+static bool rename_key(struct command_context *context)
 {
     const enum value_type type = keyspace_item_type(
         keyspace_peek(context->keyspace, context->database, context->arguments[1]));
     const struct overwrite overwrite =
         command_find_overwrite(context, context->database, context->arguments[2], type);
-    keyspace_move(context->keyspace, context->database, context->arguments[1], context->database,
-                  context->arguments[2]);
-    drop_links(context, type, context->database, context->arguments[2]);
+    if (value_operations_of(type)->rename == NULL) {
+        keyspace_move(context->keyspace, context->database, context->arguments[1],
+                      context->database, context->arguments[2]);
+    } else if (!value_operations_of(type)->rename(context)) {
+        return false;
+    }
     command_notify(context, NOTIFY_GENERIC, "rename_from", context->arguments[1]);
     command_notify(context, NOTIFY_GENERIC, "rename_to", context->arguments[2]);
     command_notify_overwrite(context, &overwrite);
     command_signal_ready(context, context->arguments[2]);
+    return true;
 }
 
 void handle_rename(struct command_context *context)
@@ -102,11 +98,10 @@ void handle_rename(struct command_context *context)
         return;
     }
     if (!slice_equals(context->arguments[1], context->arguments[2])) {
-        if (!may_rename(context)) {
+        (void)command_find(context, 2);
+        if (!rename_key(context)) {
             return;
         }
-        (void)command_find(context, 2);
-        rename_key(context);
     }
     reply_ok(context->reply);
 }
@@ -117,13 +112,9 @@ void handle_renamenx(struct command_context *context)
         return;
     }
     bool is_taken = command_find(context, 2) != NULL;
-    if (!is_taken) {
-        if (!may_rename(context)) {
-            return;
-        }
-        rename_key(context);
+    if (is_taken || rename_key(context)) {
+        reply_integer(context->reply, is_taken ? 0 : 1);
     }
-    reply_integer(context->reply, is_taken ? 0 : 1);
 }
 
 static void refuse_same_object(struct command_context *context)
@@ -145,9 +136,6 @@ void handle_move(struct command_context *context)
     if (command_find(context, 1) == NULL ||
         keyspace_lookup_write(context->keyspace, target, key) != NULL) {
         reply_integer(context->reply, 0);
-        return;
-    }
-    if (!may_rename(context)) {
         return;
     }
     keyspace_move(context->keyspace, context->database, key, target, key);

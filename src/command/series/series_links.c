@@ -178,6 +178,14 @@ bool series_may_write(const struct command_context *context, struct slice destin
     return acl_context_allows(context, context->command, words, 4, &denial);
 }
 
+/* A denial means that the command has not run, but TS.MADD may have stored its other samples. */
+void series_note_denial(struct command_context *context)
+{
+    if (context->command->id != COMMAND_TS_MADD) {
+        context->denial = (struct acl_denial){ACL_NO_KEY, context->arguments[1]};
+    }
+}
+
 bool series_open_rule_end(struct command_context *context, uint32_t argument, struct series *out)
 {
     if (context->link_piece == NULL) {
@@ -200,18 +208,103 @@ static bool peek_series(const struct command_context *context, uint32_t database
                             out);
 }
 
-bool series_may_rename(struct command_context *context, struct slice key)
+/* Replaces the head of a series that has just arrived at a key. With is_implied, a Redis replica
+ * needs no command for that, because it updates the links itself. */
+static void replace_head(struct command_context *context, uint32_t database, struct slice key,
+                         struct slice head, bool is_implied)
 {
-    struct series series;
+    struct keyspace_change change;
+    struct container *container =
+        keyspace_change_begin(&change, context->keyspace, database, key, VALUE_TYPE_SERIES);
+    series_store_head(container, head);
+    if (is_implied) {
+        blocks_tell_command(container, BLOCKS_SAME_COMMAND, NULL, 0);
+    }
+    (void)keyspace_change_end(&change);
+}
+
+/* Copies rules for RENAME. It overwrites the new name, so a rule for that name ends. */
+static void put_renamed_rules(struct buf *out, struct slice rules, struct slice from,
+                              struct slice to)
+{
+    struct bytes_reader reader = bytes_reader_of(rules);
+    for (struct rule rule; rule_next(&reader, &rule);) {
+        if (!slice_equals(rule.destination, to)) {
+            rule.destination = slice_equals(rule.destination, from) ? to : rule.destination;
+            rule_put(out, &rule);
+        }
+    }
+}
+
+/* Adds the change that gives a live partner the new name. False: the reply has an error. */
+static bool plan_renamed_partner(struct command_context *context, struct slice name,
+                                 struct buf *changes)
+{
+    const struct slice from = context->arguments[1];
+    const struct slice to = context->arguments[2];
+    struct series partner;
+    if (find_partner(context, from, name, &partner) != LINK_LIVE) {
+        return false;
+    }
     struct buf rules = {0};
-    const bool may =
-        !peek_series(context, context->database, key, &series) ||
-        (series_drop_stale_links(context, key, &series, &rules) &&
-         series_require(context, !series.has_source && series.rules.size == 0,
-                        "a series with a compaction rule cannot be renamed or moved, because the "
-                        "other series names it. Remove the rule with TS.DELETERULE first"));
+    struct buf head = {0};
+    put_renamed_rules(&rules, partner.rules, from, to);
+    partner.rules = buf_slice(&rules);
+    partner.source = partner.has_source && slice_equals(partner.source, from) ? to : partner.source;
+    const bool fits = series_prepare_head(context, &partner, &head);
+    series_put_head(changes, name, buf_slice(&head), "");
+    command_charge(context, meter_lookup_steps(buf_slice(&head)));
     buf_deinit(&rules);
-    return may;
+    buf_deinit(&head);
+    return fits;
+}
+
+/* Plans the new head of a series and the changes of its partners. False: the reply has an error. */
+static bool plan_rename(struct command_context *context, struct series series, struct buf *head,
+                        struct buf *changes)
+{
+    const struct slice from = context->arguments[1];
+    const struct slice to = context->arguments[2];
+    struct buf live = {0};
+    struct buf kept = {0};
+    bool is_planned = series_drop_stale_links(context, from, &series, &live);
+    put_renamed_rules(&kept, series.rules, from, to);
+    series.rules = buf_slice(&kept);
+    series.has_source = series.has_source && !slice_equals(series.source, to);
+    is_planned =
+        is_planned && (!series.has_source || plan_renamed_partner(context, series.source, changes));
+    struct bytes_reader rules = bytes_reader_of(series.rules);
+    for (struct rule rule; is_planned && rule_next(&rules, &rule);) {
+        is_planned = plan_renamed_partner(context, rule.destination, changes);
+    }
+    series_encode_head(&series, head);
+    buf_deinit(&live);
+    buf_deinit(&kept);
+    return is_planned;
+}
+
+bool series_rename(struct command_context *context)
+{
+    const uint32_t database = context->database;
+    const struct slice from = context->arguments[1];
+    const struct slice to = context->arguments[2];
+    struct series series;
+    struct buf head = {0};
+    struct buf changes = {0};
+    const bool is_open = peek_series(context, database, from, &series);
+    const bool is_planned = !is_open || plan_rename(context, series, &head, &changes);
+    if (is_planned) {
+        /* A stale name must go, because its key may link to the new name by chance. */
+        const bool has_new_head = is_open && !slice_equals(series.head, buf_slice(&head));
+        keyspace_move(context->keyspace, database, from, database, to);
+        if (has_new_head) {
+            replace_head(context, database, to, buf_slice(&head), true);
+        }
+        series_make_changes(context, buf_slice(&changes));
+    }
+    buf_deinit(&head);
+    buf_deinit(&changes);
+    return is_planned;
 }
 
 void series_drop_links(struct command_context *context, uint32_t database, struct slice key)
@@ -222,20 +315,17 @@ void series_drop_links(struct command_context *context, uint32_t database, struc
         return;
     }
     struct buf head = {0};
-    struct keyspace_change change;
     series.has_source = false;
     series.rules.size = 0;
     series_encode_head(&series, &head);
-    series_store_head(
-        keyspace_change_begin(&change, context->keyspace, database, key, VALUE_TYPE_SERIES),
-        buf_slice(&head));
-    (void)keyspace_change_end(&change);
+    replace_head(context, database, key, buf_slice(&head), false);
     buf_deinit(&head);
 }
 
 /* ---- Changes of other series ----
  *
- * A change is a slice with the name of its event, a slice with a new head or nothing, and edits.
+ * A change has two slices, each of which may be empty: the name of its event, and a new head. Any
+ * edits follow them.
  */
 
 enum { EDIT_BYTES = 25 };
@@ -341,7 +431,7 @@ static void apply_change(struct command_context *context, struct slice key, stru
                             context->arguments + 2, is_first ? context->arguments_count - 2 : 0);
     }
     (void)keyspace_change_end(&stored);
-    if (has_changed && context->events != NULL) {
+    if (has_changed && context->events != NULL && event.size > 0) {
         command_events_put(context->events, NOTIFY_MODULE, context->database, event, key);
     }
 }

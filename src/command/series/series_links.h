@@ -49,6 +49,10 @@ void series_reply_buckets(struct command_context *context);
 /* Whether the user may write a destination, which needs the same permission as its source. */
 bool series_may_write(const struct command_context *context, struct slice destination);
 
+/* Records for ACL LOG that a write was refused because of a destination. The record names the
+ * source, because a denial outlives the head that has the name of the destination. */
+void series_note_denial(struct command_context *context);
+
 /* Finds the open bucket of a source's rule for a destination, if this shard has that source. A
  * move may have frozen its slot, so the caller must have locked all shards. */
 bool series_find_open_bucket(struct command_context *context, struct slice name,
@@ -60,7 +64,7 @@ MUST_CHECK bool series_open_rule_end(struct command_context *context, uint32_t a
                                      struct series *out);
 
 /* For struct value_operations. */
-bool series_may_rename(struct command_context *context, struct slice key);
+bool series_rename(struct command_context *context);
 void series_drop_links(struct command_context *context, uint32_t database, struct slice key);
 
 /* ---- Changes of other series ---- */

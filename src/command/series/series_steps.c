@@ -293,7 +293,8 @@ static void supply(struct stepper *stepper, struct slice name, uint8_t flags, st
     bytes_put_slice(&stepper->step, head);
 }
 
-/* The labels are left out, because they may be long and the step is logged. */
+/* The labels are left out, because they may be long and the step is logged. RENAME needs them,
+ * because it replaces the heads of the partners. */
 static void supply_partner(struct stepper *stepper, struct slice name)
 {
     const struct command *command = stepper->whole->command;
@@ -302,7 +303,7 @@ static void supply_partner(struct stepper *stepper, struct slice name)
     struct buf head = {0};
     struct series series;
     if (series_open_head(read_head(stepper, name, &reply).text, &series)) {
-        series.labels.size = 0;
+        series.labels.size = command_has(command, TRAIT_MOVES_KEYS) ? series.labels.size : 0;
         series_encode_head(&series, &head);
     }
     supply(stepper, name,
@@ -362,6 +363,9 @@ static void run_write(const struct stepper *stepper)
         stepper->host->run(stepper->host->context, &run, buf_slice(&stepper->step), false);
     }
     struct slice rest = buf_slice(&replies);
+    if (reply_is_error(rest, "NOPERM")) {
+        series_note_denial(stepper->whole);
+    }
     buf_append_slice(stepper->whole->reply->out, reply_take_whole(&rest));
     struct bytes_reader changes = bytes_reader_of(rest.size == 0 ? rest : reply_take(&rest).text);
     while (bytes_left(&changes) > 0 && !changes.bad) {

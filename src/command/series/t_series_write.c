@@ -48,6 +48,9 @@ static enum link check_destination(struct series_write *write, struct slice name
         reply_error(context->reply,
                     "NOPERM this user has no permissions to read and write the destination of a "
                     "compaction rule of this series. TS.INFO lists the rules");
+        if (context->link_piece == NULL) {
+            series_note_denial(context);
+        }
         return LINK_FAILED;
     }
     return link;

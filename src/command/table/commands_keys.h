@@ -73,7 +73,7 @@ COMMAND(MIGRATE, "migrate", NODE, ON_NODE(node_migrate), -6, 3, 3, 1, WR | MOVAB
                   "(username password)] [KEYS key@1...]",
         .summary = "Sends keys to another server and deletes them from this one.")
 COMMAND(MOVE, "move", WRITE, handle_move, 3, 1, 1, 1, WR | FAST,
-        .traits = TRAIT_MOVES_KEYS | TRAIT_FOLLOWS_LINKS,
+        .traits = TRAIT_MOVES_KEYS,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
         .categories = "keyspace", .key_specs = "RW/access/update@1",
         .syntax = "key@0 db:integer",

@@ -161,7 +161,7 @@ struct lend_scratch {
     uint32_t lenders_count;
     struct lent_keys lent;
     bool has_catalog;         /* the pass has copied the indexes into the scratch, to change them */
-    struct acl_denial denial; /* of the running command on an index */
+    struct acl_denial denial; /* of the running command on an index or a linked series */
     struct container *answers; /* a hash from IDs to what lend_remember has stored */
     uint64_t seed;
     uint32_t conditions; /* of all lenders together */

@@ -196,6 +196,7 @@ void lend_run_with_links(struct lend_scratch *scratch, struct command_context *w
         run_samples(scratch, whole);
     } else {
         command_run_in_steps(&(struct link_host){scratch, run_step}, whole);
+        scratch->denial = whole->is_in_script ? scratch->denial : whole->denial;
     }
 }
 

@@ -379,7 +379,7 @@ static struct slice reply_since(const struct command_context *run, size_t start)
     return slice_of(out.bytes + start, out.size - start);
 }
 
-/* RENAME and MOVE take steps only for a key that may have links. */
+/* RENAME and RENAMENX take steps only for a key that may have links. */
 static bool needs_steps(struct lend_scratch *scratch, const struct command_context *run)
 {
     if (!command_has(run->command, TRAIT_FOLLOWS_LINKS) ||
@@ -397,7 +397,7 @@ static bool needs_steps(struct lend_scratch *scratch, const struct command_conte
     const enum value_type type =
         item == NULL ? VALUE_TYPE_COUNT : scratch->events.find_type(scratch, key->database, item);
     return key->is_uncertain ||
-           (type < VALUE_TYPE_COUNT && value_operations_of(type)->may_rename != NULL);
+           (type < VALUE_TYPE_COUNT && value_operations_of(type)->rename != NULL);
 }
 
 void lend_route_piece(struct lend_scratch *scratch, struct command_context *run, bool is_certain)
