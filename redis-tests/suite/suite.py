@@ -344,7 +344,9 @@ def run_units(arguments, build, suite):
     units, targets = choose_units(arguments), ["redis"] + choose_targets(arguments)
     if arguments.own and TLS_UNIT in units:
         make_certificates(suite)
-    roots = {target: copy_suite(suite, target) for target in targets}
+    # Runs with other targets, or with COLD=1, may be under way at the same time.
+    run = "-".join(targets[1:] + ["cold"] * bool(os.environ.get("COLD")))
+    roots = {target: copy_suite(suite, f"{run}/{target}") for target in targets}
     modes = (["debug"] if arguments.debug else []) + (["debug", "own"] if arguments.own else [])
     report = Report(read_exceptions(*modes, *["shards"] * arguments.shards))
     if arguments.own:

@@ -70,10 +70,7 @@ static void add_part(struct import_target *across, const struct import_target *a
 static enum ctl_exit send_parts(struct import_shard *shard)
 {
     struct import_target *across = &shard->target;
-    struct import_target all = *across; /* holds only the original batch */
-    across->batch = (struct buf){0};
-    across->commands = NULL;
-    across->commands_count = across->commands_capacity = 0;
+    struct import_target all = import_one_take_batch(across);
     enum ctl_exit answer = CTL_OK;
     for (uint32_t first = 0, size = all.commands_count;
          first < all.commands_count && answer == CTL_OK;) {

@@ -354,11 +354,9 @@ static uint32_t rewrite(struct replay *replay, uint32_t first, uint32_t end)
 
 enum ctl_exit import_replay(struct import_target *shard)
 {
-    struct replay replay = {shard, *shard, mem_alloc_zeroed(shard->commands_count, 1),
+    const struct import_target old = import_one_take_batch(shard);
+    struct replay replay = {shard, old, mem_alloc_zeroed(old.commands_count, 1),
                             resp_parser_create(), .answer = CTL_OK};
-    shard->batch = (struct buf){0};
-    shard->commands = NULL;
-    shard->commands_count = shard->commands_capacity = 0;
     shard->is_once = true;
     for (uint32_t first = 0, end = 0; end < replay.old.commands_count && replay.answer == CTL_OK;
          first = end) {

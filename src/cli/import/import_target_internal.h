@@ -47,6 +47,17 @@ enum ctl_exit import_one_pause_expiry(struct import_target *target);
 enum ctl_exit import_one_keep_paused(struct import_target *target);
 enum ctl_exit import_one_resume_expiry(struct import_target *target);
 
+/* Empties the batch, and returns a copy of the target that owns it. The caller frees the fields
+ * batch and commands of that copy. */
+static inline struct import_target import_one_take_batch(struct import_target *target)
+{
+    const struct import_target taken = *target;
+    target->batch = (struct buf){0};
+    target->commands = NULL;
+    target->commands_count = target->commands_capacity = 0;
+    return taken;
+}
+
 /* A command of the batch, as RESP. */
 struct slice import_one_command(const struct import_target *target, uint32_t number);
 
