@@ -131,7 +131,8 @@ export function size(count) {
     count /= 1024;
     unit++;
   }
-  return `${unit === 0 || count >= 100 ? Math.round(count) : count.toFixed(1)} ${UNITS[unit]}`;
+  const number = unit === 0 || count >= 100 ? Math.round(count) : count.toFixed(1);
+  return number === 1 ? '1 byte' : `${number} ${UNITS[unit]}`;
 }
 
 /** Writes 1234 as 1,234. An integer of over 15 digits is a string (node.js). */
@@ -144,9 +145,10 @@ export function counted(number, noun, plural = `${noun}s`) {
   return `${count(number)} ${number === 1 ? noun : plural}`;
 }
 
+/** Writes hours with their minutes, and days with their hours. */
 export function duration(milliseconds) {
-  const UNITS = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']];
-  const seconds = milliseconds / 1000;
-  const [unit, name] = UNITS.find(([unit]) => seconds >= unit) ?? [1, 's'];
-  return `${Math.round(seconds / unit)} ${name}`;
+  const [seconds, minutes, hours] = [1000, 60000, 3600000].map((unit) => Math.round(milliseconds / unit));
+  const both = (count, per, large, small) => `${Math.floor(count / per)} ${large}` + (count % per > 0 ? ` ${count % per} ${small}` : '');
+  return seconds < 60 ? `${seconds} s` : minutes < 60 ? `${minutes} min`
+    : minutes < 24 * 60 ? both(minutes, 60, 'h', 'min') : both(hours, 24, 'd', 'h');
 }

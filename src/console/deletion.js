@@ -156,7 +156,8 @@ class Deletion {
     } catch (refusal) {
       const {status, message} = /** @type {{status: number, message: string}} */ (refusal);
       problems.push(message, ...sent > 0 && [0, 504].includes(status)
-        ? [`The outcome of the last request is unknown, so up to ${counted(sent, 'more key')} may have been deleted.`] : []);
+        ? [`The outcome of the last request is unknown, so up to ${counted(sent, 'more key')} may have been deleted.`] : [],
+      ...status === 403 && /keys/.test(message) ? ['Narrow the pattern to the keys that you may delete.'] : []);
     }
     const isDone = problems.length === 0 && (!this.isStopped || this.keys.size === 0);
     const text = `${isDone ? '' : problems.length > 0 ? 'The deletion failed. ' : 'The deletion was stopped. '}${tally()}.`;

@@ -31,7 +31,7 @@ function rankings(result) {
       [keyLink(key), write(Number(cost)), share(Number(cost), Math.max(result.get(total), Number(cost), 1))])));
   return tables.length === 0 ? el('p', {}, 'No key that you may read was used in that time.')
     : el('div', {}, el('div', {class: 'rankings'}, tables), el('p', {class: 'about'},
-      'The shares refer to all commands of this node’s clients. Equal names in different databases count as one key, and the links open database 0.'));
+      'The shares refer to all commands of this node’s clients, including this console. Equal names in different databases count as one key, and the links open database 0.'));
 }
 
 /** Returns the section. Call refresh to load the results, and follow once a second to update those of a running measurement. */

@@ -182,7 +182,7 @@ export function keys(view) {
   };
   db.addEventListener('change', () => {
     choose(null);
-    look('');
+    searchTyped();
   });
   type.addEventListener('change', searchTyped);
   view.append(el('h1', {}, 'Keys'),

@@ -12,20 +12,19 @@ import {where} from './pulse.js';
 /** @typedef {Map<string, any>} Info The reply of TS.INFO. */
 
 const POINTS = 300n;
+const GAP_STEPS = 10; // A pause of this many usual intervals interrupts the line.
+const ALL = 'All samples', CUSTOM = 'Custom';
 const HOUR = 3600000n, DAY = 24n * HOUR;
 const YEAR_10000 = 253402300800000n, TIME_END = 2n ** 63n;
 /** @type {[bigint, string][]} */
 const UNITS = [[DAY, 'd'], [HOUR, 'h'], [60000n, 'min'], [1000n, 's']];
-/** The length of each range, which ends at the newest sample.
+/** The length of each range, which ends now, or at the newest sample if that is later.
  * @type {Record<string, bigint>} */
-const PRESETS = {'All samples': TIME_END, 'Last 5 minutes': HOUR / 12n, 'Last hour': HOUR, 'Last day': DAY,
+const PRESETS = {[ALL]: TIME_END, 'Last 5 minutes': HOUR / 12n, 'Last hour': HOUR, 'Last day': DAY,
   'Last 7 days': 7n * DAY, 'Last 30 days': 30n * DAY};
-const CUSTOM = 'Custom';
 
 /** @param {number | bigint} number */
 const showCount = (number) => number.toLocaleString('en');
-/** @param {number} value */
-const showValue = (value) => String(Number.isInteger(value) ? value : Number(value.toPrecision(7)));
 
 /** @param {bigint} milliseconds */
 function showDuration(milliseconds) {
@@ -42,11 +41,20 @@ function showTime(time) {
 function readTime(text) {
   const iso = text.replace(' ', 'T');
   const date = /^\d{4}-\d\d-\d\d(T[\d:.]+)?$/.test(iso) ? Date.parse(iso.includes('T') ? `${iso}Z` : iso) : -1;
-  const time = /^\d+$/.test(text) ? BigInt(text) : BigInt(date >= 0 ? date : -1);
+  const isDate = date >= 0 && new Date(date).toISOString().startsWith(iso.slice(0, 10)); // Date.parse accepts 31 February.
+  const time = /^\d+$/.test(text) ? BigInt(text) : BigInt(isDate ? date : -1);
   if (time < 0n || time >= TIME_END) {
     throw new Error(`"${text}" is not a time. Enter a date from 1970 on, such as 2026-01-31 12:00, or a timestamp in milliseconds.`);
   }
   return time;
+}
+
+/** Adds a point without a value to each long pause.
+ * @template {{at: number}} Point @param {Point[]} points */
+function withGaps(points) {
+  const steps = points.slice(1).map(({at}, i) => at - points[i].at);
+  const usual = [...steps].sort((a, b) => a - b)[(steps.length - 1) >> 1];
+  return points.flatMap((point, i) => steps[i] > GAP_STEPS * usual ? [point, {...point, value: null}] : [point]);
 }
 
 /** @param {Key} about @param {bigint} from @param {bigint} to */
@@ -65,7 +73,7 @@ async function drawRange({key, db}, from, to) {
   const title = `${showCount(count)} sample${count === 1 ? '' : 's'}` +
     (count > rows.length ? `, averaged over ${showDuration(bucket)}` : '');
   return count === 0 ? el('p', {class: 'about'}, 'There are no samples in this range.')
-    : plot(title, points, {span: Number(to - from), ends: [showTime(from), showTime(to)], write: showValue});
+    : plot(title, withGaps(points), {span: Number(to - from), ends: [showTime(from), showTime(to)], write: String});
 }
 
 /** Returns the form and the chart after the first drawing.
@@ -85,8 +93,9 @@ async function rangeChart(about) {
     }
     /** @type {Info} */
     const info = await call(['TS.INFO', about.key], where(about.db));
-    const first = BigInt(info.get('firstTimestamp')), last = BigInt(info.get('lastTimestamp'));
-    const start = last - length > first ? last - length : first;
+    const newest = BigInt(info.get('lastTimestamp')), now = BigInt(Date.now());
+    const last = length === TIME_END || newest > now ? newest : now;
+    const start = length === TIME_END ? BigInt(info.get('firstTimestamp')) : last - length;
     if (own === drawings && range.value !== CUSTOM) {
       [from.value, to.value] = [showTime(start), showTime(last)];
     }

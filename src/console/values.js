@@ -124,8 +124,8 @@ function changeLife({key, db, again}, left) {
 /** RENAMENX keeps the TTL, and is atomic across shards too. */
 function rename({key, db}, onRename) {
   edit('Rename the key', [{name: 'name', label: 'New name', value: key}], 'Rename', async ({name}) => {
-    if (name === key) {
-      throw new Error('The key already has this name.');
+    if (name === key || name === '') {
+      throw new Error(name === key ? 'The key already has this name.' : 'Enter a name.');
     }
     if (await call(['RENAMENX', key, name], {db, milliseconds: RENAME_MS}) !== 1) {
       throw new Error('Another key has this name, so nothing was changed. Choose another name, or delete that key first.');
@@ -164,7 +164,7 @@ export async function openKey(place, key, db, events, kept = null) {
       events.onChange();
       openKey(place, key, db, events, about.kept);
     }};
-    const life = left < 0 ? 'no expiry' : `${duration(left)} left`;
+    const life = left < 0 ? 'no expiry' : `${duration(left)} left at ${new Date().toLocaleTimeString()}`;
     body.append(el('p', {class: 'bar'}, el('span', {}, `${showType(type)}, ${life}`),
       el('span', {class: 'buttons'}, button('Time to live', () => changeLife(about, left)),
         button('Rename', () => rename(about, events.onRename)),

@@ -260,8 +260,9 @@ class Person:
         assert browser.evaluate(line).count("M") == 2 and 250 < browser.evaluate(line).count("L") < 300
         self.keep("series")
         browser.choose("Range", "Last h")
-        browser.reads("61 samples")
+        browser.reads("no samples in this range")
         for start, end, shown in (("2026-01-01", "2026-01-01 00:09", "-20 to -19.1"), ("5", "4", "ends before it begins"),
+                                  ("2026-02-31", "2026-04-01", "is not a time"),
                                   ("yesterday", "4", "is not a time"), ("0", "4", "no samples in this range"),
                                   ("2026-01-01 17:00", "2026-01-01 18:00", "no values"),
                                   ("0", str(2**63 - 1), "3,000 samples, averaged")):
@@ -269,6 +270,12 @@ class Person:
             browser.write("To (UTC)", end)
             browser.click("Draw")
             browser.reads(shown)
+        now = int(ask("TIME")[0]) * 1000
+        ask("TS.MADD", *(word for i, minutes in enumerate((59, 58, 57, 2, 1))
+                         for word in ("heat", now - minutes * 60000, f"1000000.{i + 1}")))
+        browser.choose("Range", "Last h")
+        browser.reads("1000000.1 to 1000000.5")
+        assert browser.evaluate(line).count("M") == 2, "a long pause interrupts the line"
         browser.click("<i>hourly")
         browser.reads("Compacted from\theat")
         ask("UNLINK", "heat", "<i>hourly")

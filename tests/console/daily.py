@@ -100,12 +100,14 @@ class Day:
 
     def a_key_shows_its_size_and_is_renamed(self) -> None:
         old, taken, new = (self.cluster.key_in(shard, MARKUP) for shard in range(3))
-        self.begin(("SET", old, "v" * 2500, "EX", 7200), ("HSET", taken, "a", "b"))
+        self.begin(("SET", old, "v" * 2500, "EX", 7200 + 1829), ("HSET", taken, "a", "b"))
         expiry, size = self.ask("PEXPIRETIME", old), self.ask("MEMORY", "USAGE", old)
-        facts = [f"string,{size / 1024:.1f} KB,2 h left", f"hash,{self.ask('MEMORY', 'USAGE', taken)} bytes,no expiry"]
+        facts = [f"string,{size / 1024:.1f} KB,2 h 30 min left", f"hash,{self.ask('MEMORY', 'USAGE', taken)} bytes,no expiry"]
         self.becomes(FACTS, facts)
         self.browser.click(old)
         self.browser.click("Rename")
+        self.search("", "New name")
+        self.browser.reads("Enter a name.")
         self.search(taken, "New name")
         self.browser.reads("Another key has this name")
         self.keep("rename")
@@ -136,6 +138,9 @@ class Day:
         assert sorted(self.ask("KEYS", "*")) == [b"old:late", b"older"]
 
         self.browser.choose("Database", "1")
+        self.browser.click("Delete matching keys")
+        self.browser.reads("Pattern old:* in database 1.")
+        self.browser.finish("Cancel")
         self.browser.choose("Key type", "set")
         self.preview("", f"2 keys match.\n\nold:2\nold:{MARKUP}")
         self.keep("preview-type")
@@ -295,6 +300,7 @@ class Day:
         self.preview("th*", "1 key matches.")
         browser.click("Delete 1 key")
         browser.reads("The deletion failed. Deleted 0 of 1 key.\n\nNOPERM")
+        browser.reads("Narrow the pattern")
         browser.finish("Close")
         assert self.ask("DBSIZE") == 3
         for view, text in (("Activity", "'hotkeys|get'"), ("Backup", "The state of the archive is unknown: NOPERM")):

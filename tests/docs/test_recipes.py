@@ -402,11 +402,39 @@ def check_permanent_errors(page):
     """These errors are not retried, and a refused payment moves no money."""
     with pytest.raises(redis.AuthenticationError):
         page.call("EVAL_RO", "return redis.error_reply('NOAUTH injected')", 0)
-    page.call("MSET", "balance:whole", 10, "balance:fraction", 10.5)
-    for payment in (("whole", "fraction", 1), ("fraction", "whole", 1), ("whole", "new", 1.5), ("new", "whole", -1)):
+    balances = {"balance:whole": "10", "balance:fraction": "10.5", "balance:full": str(2**63 - 2)}
+    page.call("MSET", *itertools.chain(*balances.items()))
+    for number, payment in enumerate((("whole", "fraction", 1), ("fraction", "whole", 1), ("whole", "new", 1.5),
+                                      ("new", "whole", -1), ("whole", "full", 5))):
         with pytest.raises((redis.ResponseError, ValueError)):
-            page.pay("invalid", *payment)
-        assert page.call("MGET", "balance:whole", "balance:fraction") == ["10", "10.5"]
+            page.pay(f"invalid-{number}", *payment)
+        assert page.call("MGET", *balances) == list(balances.values())
+    for command in ("get", "set", "incrby"):
+        page.call("ACL", "SETUSER", "default", f"-{command}")
+        with pytest.raises(redis.ResponseError):
+            page.pay(f"without-{command}", "whole", "full", 1)
+        page.call("ACL", "SETUSER", "default", "+@all")
+        assert page.call("MGET", *balances) == list(balances.values())
+
+
+def check_equal_changes_conflict(page):
+    assert [page.set_config("counter", 1, 5) for _ in range(2)] == [True, False]
+
+
+def check_a_full_queue_is_drained(cluster, page):
+    def handle(job):
+        if job == "last":
+            raise Exit
+    page.call("XGROUP", "CREATE", "full", "workers", 0, "MKSTREAM")
+    page.enqueue("full", "first")
+    page.enqueue("full", "last")
+    for node in cluster.nodes:
+        node.ask("CONFIG", "SET", "maxmemory", 1)
+    with cluster.client() as client:
+        eventually("memory is full", lambda: str(client("SET", "{full}probe", 1)).startswith("OOM"))
+    with pytest.raises(Exit):
+        page.work("full", handle)
+    assert page.call("XLEN", "full") == 1
 
 
 @pytest.mark.parametrize("rounds", [1, pytest.param(12, marks=pytest.mark.long)])
@@ -425,29 +453,29 @@ def test_the_recipes_keep_their_guarantees_while_leaders_fail(new_cluster, round
             run.wait_for_progress()
         run.check()
         check_permanent_errors(run.page)
+        check_equal_changes_conflict(run.page)
+        check_a_full_queue_is_drained(cluster, run.page)
 
 
 # Each row has a recipe, a piece of its code, a wrong replacement, and the check that must notice it.
 MISTAKES = {
     "constant-token": (Lock, "redis.call('HINCRBY', KEYS[2], 'token', 1)", "1", "tokens increase|is gone"),
-    "lock-is-overwritten": (Lock, "redis.call('EXISTS', KEYS[1]) == 0", "true", "a held lock is refused"),
+    "lock-is-overwritten": (Lock, "redis.call('EXISTS', KEYS[1]) == 0 then", "true then", "a held lock is refused"),
     "retry-misses-own-lock": (Lock, "if redis.call('EXISTS', KEYS[1]) == 0 then",
                               "if redis.call('EXISTS', KEYS[1]) == 1 then return else", "a free lock is granted"),
     "anyone-releases": (Lock, '"DELEX", lock, "IFEQ", token', '"DEL", lock', "the holder keeps its lock"),
     "anyone-renews": (Lock, '"IFEQ", token, "PX"', '"XX", "PX"', "cannot renew|is gone"),
     "no-fencing": (Lock, "token <= ?", "0 <= ?", "the resource refuses"),
-    "shared-owner": (Election, "uuid.uuid4().hex", "'owner'", "a term has one leader"),
+    "shared-owner": (Election, "uuid.uuid4().hex, ttl_ms", "'owner', ttl_ms", "a term has one leader"),
     "no-renewal": (Election, "term and renew(lock, term, ttl_ms)", "term", "a deposed leader"),
     "early-acknowledgement": (Queue, 'handle(fields["job"])',
                               'call("XACKDEL", queue, "workers", "IDS", 1, entry_id); handle(fields["job"])',
                               "every acknowledged job"),
     "payment-is-repeated": (Payment, "if outcome then return outcome end", "", "each payment has one"),
-    "decline-is-forgotten": (Payment, "redis.call('SET', KEYS[1], outcome)",
-                             "if outcome == 'paid' then redis.call('SET', KEYS[1], outcome) end",
-                             "each payment has one"),
+    "decline-is-forgotten": (Payment, "redis.call('SET', KEYS[1], 'declined')", "", "each payment has one"),
     "no-credit": (Payment, "redis.call('INCRBY', KEYS[3], ARGV[1])", "", "the total is preserved"),
-    "conflict-is-ignored": (Configuration, "return value == call", "return call", "a version has one writer"),
-    "retry-misses-own-version": (Configuration, "'value', ARGV[2])", "'value', ARGV[2]) else return",
+    "conflict-is-ignored": (Configuration, "return writer == call", "return call", "a version has one writer"),
+    "retry-misses-own-version": (Configuration, "'value', ARGV[3])", "'value', ARGV[3]) else return",
                                  "each version was acknowledged"),
     "watcher-goes-back": (Configuration, "yield version, value", "yield version, value; yield 1, value",
                           "only moves forward"),
