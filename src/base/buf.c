@@ -28,7 +28,7 @@ void buf_deinit(struct buf *buf)
 }
 
 /* If it has to grow, then by at least so many bytes. */
-static uint8_t *make_room(struct buf *buf, size_t size, size_t growth)
+static uint8_t *make_room(struct buf *buf, size_t size, size_t growth, bool extends)
 {
     size_t used = buf_size(buf);
     ASSERT(size <= SIZE_MAX / 4 && used <= SIZE_MAX / 4);
@@ -46,7 +46,9 @@ static uint8_t *make_room(struct buf *buf, size_t size, size_t growth)
     }
     if (buf->capacity >= BUF_LARGE_BYTES) {
         memmove(buf->bytes, buf->bytes + buf->head, used);
-        *buf = (struct buf){mem_realloc(buf->bytes, capacity), 0, used, capacity};
+        *buf = (struct buf){extends ? mem_extend(buf->bytes, buf->capacity, capacity)
+                                    : mem_realloc(buf->bytes, capacity),
+                            0, used, capacity};
         return buf->bytes + used;
     }
     uint8_t *bytes = mem_alloc(capacity);
@@ -60,13 +62,19 @@ static uint8_t *make_room(struct buf *buf, size_t size, size_t growth)
 
 uint8_t *buf_reserve_slow(struct buf *buf, size_t size)
 {
-    return make_room(buf, size, buf->capacity);
+    return make_room(buf, size, buf->capacity, false);
 }
 
 uint8_t *buf_reserve_sparingly(struct buf *buf, size_t size)
 {
     bool is_short = buf->capacity - buf->tail < size;
-    return is_short ? make_room(buf, size, buf->capacity / 4) : buf_reserve(buf, size);
+    return is_short ? make_room(buf, size, buf->capacity / 4, false) : buf_reserve(buf, size);
+}
+
+uint8_t *buf_extend(struct buf *buf, size_t size)
+{
+    bool is_short = buf->capacity - buf->tail < size;
+    return is_short ? make_room(buf, size, buf->capacity / 4, true) : buf_reserve(buf, size);
 }
 
 void buf_append_format(struct buf *buf, const char *format, ...)

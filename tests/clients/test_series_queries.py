@@ -5,6 +5,7 @@ plays/commands/series_queries.txt has the exact replies and errors of one shard.
 
 import json
 import random
+import select
 import threading
 
 import pytest
@@ -291,6 +292,25 @@ def test_large_replies_and_long_merges(client):
     client.ask("CONFIG", "SET", "command-max-steps", 1_000_000)
     assert "command-max-steps" in client(*query)
     client.ask("CONFIG", "SET", "command-max-steps", 500_000_000)
+
+
+@pytest.mark.long
+def test_nodes_respond_during_a_huge_query(new_cluster):
+    cluster = new_cluster(1)
+    with cluster.client() as client:
+        script = "for time = 1, 200000 do redis.call('TS.ADD', KEYS[1], time, time, 'LABELS', 'kind', 't') end"
+        client.ask("EVAL", script, 1, "s0")
+        for number in range(1, 50):
+            client.ask("COPY", "s0", f"s{number}")
+        client.send("TS.MRANGE", "-", "+", "FILTER", "kind=t", "GROUPBY", "kind", "REDUCE", "sum")
+        checks = 0
+        while not select.select([client.socket], [], [], 0.005)[0]:
+            for node in cluster.nodes:
+                node.open("/livez").close()
+            checks += 1
+        [[_, _, rows]] = client.read()
+    assert len(rows) == 200000 and rows[-1] == [200000, b"10000000"]
+    assert checks > 3, "a query that never pauses allows one check before it, and one after it"
 
 
 def test_a_restart_finds_the_series_in_the_snapshot_and_the_log(new_cluster):

@@ -309,8 +309,26 @@ def test_observers_notice_a_compaction(cluster: Cluster, client: Client, history
 
     cache.ask("TS.GET", destination, "LATEST")
     client.ask("TS.ADD", source, NOW + 11, 1)  # It changes only the open bucket.
-    assert cache.read()[1][0].decode() in (source, destination)
+    cache.send("PING")
+    pushes = itertools.takewhile(lambda reply: reply != b"PONG", iter(cache.read, None))
+    assert destination.encode() in [key for _, keys in pushes for key in keys], "a cache knows only the command's key"
     client.ask("CONFIG", "SET", "notify-keyspace-events", "")
+
+
+@pytest.mark.parametrize("is_pipeline", [False, True])
+def test_samples_and_compactions_count_as_uses(new_cluster: Any, is_pipeline: bool) -> None:
+    """Each use raises a counter with a chance of at least 1 in 3 until it is 8."""
+    cluster = new_cluster(1, ["--maxmemory-policy=allkeys-lfu", "--lfu-log-factor=1", "--lfu-decay-time=0"])
+    with cluster.client() as client:
+        pairs = [[create(client, cluster.key_in(shard, f"{name}{i}")) for shard, name in ((i, "from"), (i + 1, "to"))]
+                 for i in range(6)]
+        client.pipeline(rule(*pair) for pair in pairs)
+        for time in range(0, 1000, 10):
+            adds = [("TS.MADD", source, time, 1) for source, _ in pairs]
+            for commands in [adds] if is_pipeline else ([add] for add in adds):
+                client.pipeline(commands)
+        counters = [client("OBJECT", "FREQ", key) for pair in pairs for key in pair]
+        assert 8 <= min(counters) and max(counters) < 60, counters
 
 
 def test_a_local_reader_gets_the_open_bucket(cluster: Cluster, client: Client) -> None:

@@ -30,7 +30,7 @@ bool large_replies_take(struct large_replies *large, const struct call_answer *a
         buf_clear(&large->bytes);
     }
     if (is_valid) {
-        (void)buf_reserve_sparingly(&large->bytes, piece->replies.size);
+        (void)buf_extend(&large->bytes, piece->replies.size);
         buf_append_slice(&large->bytes, piece->replies);
     }
     large->is_whole = is_valid && buf_size(&large->bytes) >= piece->whole_size;

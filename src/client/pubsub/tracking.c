@@ -10,6 +10,7 @@
 #include "client/pubsub/held_news.h"
 #include "client/pubsub/pubsub.h"
 #include "command/command_keys.h"
+#include "command/command_links.h"
 #include "replica/shard/shards.h"
 
 void tracking_init(struct tracking *tracking, uint64_t hash_seed)
@@ -208,6 +209,13 @@ static bool remembers_reads(const struct session *session, bool is_said)
            (!own->is_opt_out || !is_said);
 }
 
+/* A direct read gets its keyspace only when it runs. */
+static bool meets_links(struct executor *executor, struct command_context run)
+{
+    run.keyspace = replica_keyspace(executor->replica);
+    return command_meets_links(&run);
+}
+
 void tracking_begin_command(struct executor *executor, struct session *session,
                             const struct command_context *run)
 {
@@ -223,6 +231,7 @@ void tracking_begin_command(struct executor *executor, struct session *session,
                            : NULL;
     tracking->script = is_script ? run : NULL;
     tracking->logged_read = !is_script && run->command->class == COMMAND_CLASS_WRITE ? run : NULL;
+    tracking->linked_read = tracking->reader != NULL && meets_links(executor, *run) ? run : NULL;
     tracking->script_state = TRACKING_SCRIPT_UNREAD;
 }
 
@@ -298,7 +307,13 @@ void tracking_end_command(struct executor *executor)
     if (tracking->reader != NULL && tracking->script_state == TRACKING_SCRIPT_READS_AGAIN) {
         remember_declared(tracking);
     }
+    /* A client's cache files a reply under the command's key, and would miss a change of the other.
+     */
+    if (tracking->linked_read != NULL) {
+        tracking_note_change(executor, tracking->linked_read->arguments[1], true);
+    }
     tracking->changer = 0;
+    tracking->linked_read = NULL;
     tracking->reader = NULL;
     tracking->script = NULL;
     tracking->logged_read = NULL;

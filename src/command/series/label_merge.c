@@ -40,6 +40,8 @@ static bool read_shape(struct bytes_reader *part, struct label_shape *out)
 
 void label_record_put(struct buf *part, const struct label_record *record)
 {
+    enum { SIZES_BYTES = 32 };
+    (void)buf_extend(part, SIZES_BYTES + record->name.size + record->key.size + record->body.size);
     bytes_put_slice(part, record->name);
     bytes_put_slice(part, record->key);
     bytes_put_varint(part, record->body.size);

@@ -417,6 +417,8 @@ static void apply_change(struct command_context *context, struct slice key, stru
         (head.size > 0 && !series_open_head(head, &series))) {
         return;
     }
+    (void)keyspace_lookup_write(context->keyspace, context->database,
+                                key); /* It counts as a use. */
     struct keyspace_change stored;
     struct container *container = keyspace_change_begin(&stored, context->keyspace,
                                                         context->database, key, VALUE_TYPE_SERIES);

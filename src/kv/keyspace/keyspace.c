@@ -455,6 +455,11 @@ void keyspace_set_access(struct keyspace *keyspace, const struct keyspace_access
     keyspace->access.decay_minutes = access->decay_minutes;
 }
 
+void keyspace_seed_access(struct keyspace *keyspace, uint64_t seed)
+{
+    prng_init(&keyspace->access.prng, seed);
+}
+
 bool keyspace_counts_access(const struct keyspace *keyspace)
 {
     return keyspace->access.is_counting;
