@@ -59,7 +59,7 @@ static inline uint8_t *buf_reserve(struct buf *buf, size_t size)
 /* The same, but it grows by a quarter where that is enough, and does not double. */
 uint8_t *buf_reserve_sparingly(struct buf *buf, size_t size);
 
-/* As buf_reserve_sparingly, but a buffer of a few megabytes is no longer copied (mem_extend). */
+/* As buf_reserve_sparingly, but it grows a large buffer without copying it (mem_extend). */
 uint8_t *buf_extend(struct buf *buf, size_t size);
 
 /* Makes the first size reserved bytes part of the buffer. */

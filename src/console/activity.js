@@ -14,7 +14,7 @@ function slowLog(entries) {
     : table(`The last ${entries.length}`, ['When', 'Duration', 'Command', 'Client'],
       entries.map(([, at, us, words, address]) => [
         new Date(at * 1000).toLocaleString(), `${(us / 1000).toFixed(1)} ms`,
-        el('code', {class: 'bytes'}, words.map((word) => showName(word.replace(/\s*\n\s*/g, '\n'), 80)).join(' ')), address]));
+        el('code', {class: 'bytes'}, words.map((word) => showName(word.replace(/\n +/g, '\n'), 80)).join(' ')), address]));
 }
 
 function closeClient(client, again) {

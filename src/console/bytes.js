@@ -145,7 +145,7 @@ export function counted(number, noun, plural = `${noun}s`) {
   return `${count(number)} ${number === 1 ? noun : plural}`;
 }
 
-/** Writes hours with their minutes, and days with their hours. */
+/** Formats a duration as 5 s, 2 h 10 min or 3 d 4 h. */
 export function duration(milliseconds) {
   const [seconds, minutes, hours] = [1000, 60000, 3600000].map((unit) => Math.round(milliseconds / unit));
   const both = (count, per, large, small) => `${Math.floor(count / per)} ${large}` + (count % per > 0 ? ` ${count % per} ${small}` : '');

@@ -12,7 +12,7 @@ import {where} from './pulse.js';
 /** @typedef {Map<string, any>} Info The reply of TS.INFO. */
 
 const POINTS = 300n;
-const GAP_STEPS = 10; // A pause of this many usual intervals interrupts the line.
+const GAP_STEPS = 10; // A gap of more than this many median intervals breaks the line.
 const ALL = 'All samples', CUSTOM = 'Custom';
 const HOUR = 3600000n, DAY = 24n * HOUR;
 const YEAR_10000 = 253402300800000n, TIME_END = 2n ** 63n;
@@ -49,7 +49,7 @@ function readTime(text) {
   return time;
 }
 
-/** Adds a point without a value to each long pause.
+/** Inserts a point without a value into each long gap.
  * @template {{at: number}} Point @param {Point[]} points */
 function withGaps(points) {
   const steps = points.slice(1).map(({at}, i) => at - points[i].at);

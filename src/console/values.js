@@ -164,7 +164,7 @@ export async function openKey(place, key, db, events, kept = null) {
       events.onChange();
       openKey(place, key, db, events, about.kept);
     }};
-    const life = left < 0 ? 'no expiry' : `${duration(left)} left at ${new Date().toLocaleTimeString()}`;
+    const life = left < 0 ? 'no expiry' : `${duration(left)} left as of ${new Date().toLocaleTimeString()}`;
     body.append(el('p', {class: 'bar'}, el('span', {}, `${showType(type)}, ${life}`),
       el('span', {class: 'buttons'}, button('Time to live', () => changeLife(about, left)),
         button('Rename', () => rename(about, events.onRename)),

@@ -227,6 +227,7 @@ class Election:
 class Queue:
     def __init__(self, run):
         self.run, self.acknowledged, self.done, self.deaths = run, set(), [], 0
+        run.page.call("XGROUP", "CREATE", "jobs", "earlier", 0, "MKSTREAM")
         run.start(run.writers, self.enqueue, 2)
         run.start(run.readers, lambda page, _: page.work("jobs", self.handle, TTL_MS), 4)
 
@@ -472,7 +473,9 @@ MISTAKES = {
                               'call("XACKDEL", queue, "workers", "IDS", 1, entry_id); handle(fields["job"])',
                               "every acknowledged job"),
     "payment-is-repeated": (Payment, "if outcome then return outcome end", "", "each payment has one"),
-    "decline-is-forgotten": (Payment, "redis.call('SET', KEYS[1], 'declined')", "", "each payment has one"),
+    "decline-is-forgotten": (Payment, "redis.call('SET', KEYS[1], outcome)",
+                             "redis.call(outcome == 'paid' and 'SET' or 'DEL', KEYS[1], outcome)",
+                             "each payment has one"),
     "no-credit": (Payment, "redis.call('INCRBY', KEYS[3], ARGV[1])", "", "the total is preserved"),
     "conflict-is-ignored": (Configuration, "return writer == call", "return call", "a version has one writer"),
     "retry-misses-own-version": (Configuration, "'value', ARGV[3])", "'value', ARGV[3]) else return",

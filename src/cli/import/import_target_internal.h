@@ -47,8 +47,7 @@ enum ctl_exit import_one_pause_expiry(struct import_target *target);
 enum ctl_exit import_one_keep_paused(struct import_target *target);
 enum ctl_exit import_one_resume_expiry(struct import_target *target);
 
-/* Empties the batch, and returns a copy of the target that owns it. The caller frees the fields
- * batch and commands of that copy. */
+/* Moves the batch into a copy of the target. The caller frees the copy's batch and commands. */
 static inline struct import_target import_one_take_batch(struct import_target *target)
 {
     const struct import_target taken = *target;

@@ -57,7 +57,7 @@ static void run_one(struct pass *pass, size_t item, uint32_t part, const struct 
         lent->waiting = (struct waiting_script){command, at};
     }
     (void)resting_end(executor, &reply_start);
-    /* A write to a time series is traced only if it was denied the destination of a rule. */
+    /* A write to a time series is traced only if ACL denied access to a destination. */
     if (context.denial.reason != ACL_ALLOWED && command_has(command, TRAIT_FOLLOWS_LINKS)) {
         trace_begin(executor, &run->trace, false);
     }

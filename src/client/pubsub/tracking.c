@@ -209,7 +209,7 @@ static bool remembers_reads(const struct session *session, bool is_said)
            (!own->is_opt_out || !is_said);
 }
 
-/* A direct read gets its keyspace only when it runs. */
+/* run.keyspace is not set yet for a read that bypasses the log. */
 static bool meets_links(struct executor *executor, struct command_context run)
 {
     run.keyspace = replica_keyspace(executor->replica);
@@ -307,7 +307,7 @@ void tracking_end_command(struct executor *executor)
     if (tracking->reader != NULL && tracking->script_state == TRACKING_SCRIPT_READS_AGAIN) {
         remember_declared(tracking);
     }
-    /* A client's cache files a reply under the command's key, and would miss a change of the other.
+    /* Clients cache by the command's key and would miss a partner's change, so invalidate now.
      */
     if (tracking->linked_read != NULL) {
         tracking_note_change(executor, tracking->linked_read->arguments[1], true);

@@ -105,7 +105,7 @@ struct tracking {
     const struct command_context *script; /* NULL: it is none */
     /* The command, if it goes through the log and is no script; else NULL. */
     const struct command_context *logged_read;
-    /* The command, if its reply depends on a key that its own key links to; else NULL. */
+    /* The command, if its reply depends on a linked time series; else NULL. */
     const struct command_context *linked_read;
     enum tracking_script script_state;
 };

@@ -178,7 +178,7 @@ bool series_may_write(const struct command_context *context, struct slice destin
     return acl_context_allows(context, context->command, words, 4, &denial);
 }
 
-/* A denial means that the command has not run, but TS.MADD may have stored its other samples. */
+/* This skips TS.MADD: a denial means that nothing ran, but other samples may have been stored. */
 void series_note_denial(struct command_context *context)
 {
     if (context->command->id != COMMAND_TS_MADD) {
@@ -223,7 +223,7 @@ static void replace_head(struct command_context *context, uint32_t database, str
     (void)keyspace_change_end(&change);
 }
 
-/* Copies rules for RENAME. It overwrites the new name, so a rule for that name ends. */
+/* Copies rules with one destination renamed, and drops a rule for the overwritten key. */
 static void put_renamed_rules(struct buf *out, struct slice rules, struct slice from,
                               struct slice to)
 {
@@ -294,7 +294,7 @@ bool series_rename(struct command_context *context)
     const bool is_open = peek_series(context, database, from, &series);
     const bool is_planned = !is_open || plan_rename(context, series, &head, &changes);
     if (is_planned) {
-        /* A stale name must go, because its key may link to the new name by chance. */
+        /* Stale links are dropped, or one could become valid again under the new name. */
         const bool has_new_head = is_open && !slice_equals(series.head, buf_slice(&head));
         keyspace_move(context->keyspace, database, from, database, to);
         if (has_new_head) {

@@ -50,7 +50,7 @@ void series_reply_buckets(struct command_context *context);
 bool series_may_write(const struct command_context *context, struct slice destination);
 
 /* Records for ACL LOG that a write was refused because of a destination. The record names the
- * source, because a denial outlives the head that has the name of the destination. */
+ * source, because the name of the destination may be freed before it is logged. */
 void series_note_denial(struct command_context *context);
 
 /* Finds the open bucket of a source's rule for a destination, if this shard has that source. A

@@ -293,8 +293,7 @@ static void supply(struct stepper *stepper, struct slice name, uint8_t flags, st
     bytes_put_slice(&stepper->step, head);
 }
 
-/* The labels are left out, because they may be long and the step is logged. RENAME needs them,
- * because it replaces the heads of the partners. */
+/* Labels may be long and the step is logged, so only RENAME gets them: it rewrites whole heads. */
 static void supply_partner(struct stepper *stepper, struct slice name)
 {
     const struct command *command = stepper->whole->command;

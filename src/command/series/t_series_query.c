@@ -154,7 +154,7 @@ static void scan_and_reply(struct label_query *query)
     if (buf_size(&query->lacking) > 0) {
         series_reply_lacking(context->reply, buf_slice(&query->lacking));
     } else if (context->wants_part) {
-        const size_t bulk = reply_bulk_begin(context->reply); /* reply_bulk would not pause */
+        const size_t bulk = reply_bulk_begin(context->reply); /* reply_bulk cannot yield */
         (void)buf_reserve(context->reply->out, buf_size(&query->part) + 2);
         pause_append(context->reply->out, buf_slice(&query->part));
         reply_bulk_end(context->reply, bulk);

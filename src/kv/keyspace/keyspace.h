@@ -204,7 +204,7 @@ struct keyspace_access {
     uint32_t decay_minutes; /* it falls by one in so many; 0: never */
 };
 void keyspace_set_access(struct keyspace *keyspace, const struct keyspace_access *access);
-/* Seeds the random numbers that decide whether a use raises a counter. */
+/* Seeds the random numbers for increments of LFU counters. */
 void keyspace_seed_access(struct keyspace *keyspace, uint64_t seed);
 bool keyspace_counts_access(const struct keyspace *keyspace);
 

@@ -52,7 +52,7 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
                         &(struct keyspace_access){keyspace_counts_access(replica->keyspace),
                                                   replica->options.memory.lfu_log_factor,
                                                   replica->options.memory.lfu_decay_minutes});
-    /* With the same seed each time, a repeated transaction would raise a counter always or never.
+    /* With a fixed seed, a repeated transaction would always or never raise an LFU counter.
      */
     keyspace_seed_access(scratch->keyspace, scratch->seed);
     keyspace_set_unnoted(scratch->keyspace, setup->is_no_touch);
