@@ -44,10 +44,10 @@ static struct timespec timespec_of(int64_t ms)
 
 int clock_gettime(clockid_t clock, struct timespec *now)
 {
-    if (!is_started) {
+    if (!is_started && clock != CLOCK_MONOTONIC_COARSE) {
         return (int)syscall(SYS_clock_gettime, clock, now);
     }
-    *now = timespec_of(IMPORT_CLOCK_START_MS + elapsed_ms);
+    *now = timespec_of(is_started ? IMPORT_CLOCK_START_MS + elapsed_ms : 0);
     return 0;
 }
 

@@ -1,7 +1,8 @@
 /* import_clock.h -- a clock that moves only when the code under test waits, or when a test says so.
  *
  * It replaces clock_gettime and poll in this program. Both work as usual in other threads, and
- * while the clock is not started.
+ * while the clock is not started, except that CLOCK_MONOTONIC_COARSE then stays at 0. That clock
+ * times the archive's progress lines, which would change a command's output on a slow machine.
  */
 #ifndef QUORUM_TESTS_UNIT_CLI_IMPORT_IMPORT_CLOCK_H
 #define QUORUM_TESTS_UNIT_CLI_IMPORT_IMPORT_CLOCK_H
