@@ -227,10 +227,12 @@ class Archive(ExitStack):
         self.run("export", self.directory / "point.rdb", "--force", "--from", self.location, *arguments)
         return (self.directory / "point.rdb").read_bytes()
 
+    def restore_arguments(self, node: Node) -> list[Any]:
+        return ["restore", self.location, node.data, "--id", node.name, "--raft", f"127.0.0.1:{node.raft}",
+                "--http", f"127.0.0.1:{node.http}", "--redis", f"127.0.0.1:{node.port}"]
+
     def restore_into(self, node: Node, *arguments: Any, status: int | None = 0) -> str:
-        return self.run("restore", self.location, node.data, "--id", node.name,
-                        "--raft", f"127.0.0.1:{node.raft}", "--http", f"127.0.0.1:{node.http}",
-                        "--redis", f"127.0.0.1:{node.port}", *arguments, status=status)
+        return self.run(*self.restore_arguments(node), *arguments, status=status)
 
     def refusal(self, *arguments: Any, status: int) -> str:
         """Runs a restore that fails, and checks that it leaves nothing but downloads behind."""

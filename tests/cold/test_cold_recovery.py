@@ -1,8 +1,9 @@
 """test_cold_recovery.py -- a cluster with maxdata keeps its data through a series of events, under load."""
 
 import random
-import resource
 import shutil
+import subprocess
+import sys
 import threading
 import time
 from collections import Counter
@@ -67,6 +68,13 @@ def peak_bytes(node: Node) -> int:
         return int(status.read().partition("VmHWM:")[2].split()[0]) * 1024
 
 
+def peak_bytes_of_command(*command) -> int:
+    """A new interpreter starts the command, because getrusage would also count pytest and its earlier children."""
+    script = ("import resource, subprocess, sys; subprocess.run(sys.argv[1:], stdout=sys.stderr, check=True); "
+              "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
+    return int(subprocess.check_output([sys.executable, "-c", script, *map(str, command)])) * 1024
+
+
 @pytest.mark.one_topology(0, "it begins with one shard, and adds another")
 @pytest.mark.parametrize(("keys", "memory_bytes", "resident_bytes"), [
     (30_000, 8 << 20, None), pytest.param(1_000_000, 200 << 20, 400 << 20, marks=[pytest.mark.long, pytest.mark.timeout(3600)])])
@@ -110,8 +118,7 @@ def test_data_survives_a_dead_leader_a_wiped_node_a_rebalance_and_a_restore(buil
 
         with Cluster(build, 0) as other:
             restored, = other.prepare()
-            archive.restore_into(restored, "--until", moment)
-            peaks.append(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss * 1024)
+            peaks.append(peak_bytes_of_command(build / "quorumctl", *archive.restore_arguments(restored), "--until", moment))
             restored.start()
             await_serving(restored)
             assert figure(restored, "maxmemory") == 2 * memory_bytes  # that of both shards
