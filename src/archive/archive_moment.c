@@ -243,20 +243,24 @@ static bool find_omissions(const struct search *search, struct omissions *out)
     return is_read;
 }
 
-static bool has_all(const struct archive_point *point, const struct omissions *omissions)
+/* Returns a bit for each shard whose omitted write the point still lacks. */
+static uint64_t lacking_shards(const struct archive_point *point, const struct omissions *omissions)
 {
-    bool has_all = true;
+    uint64_t shards = 0;
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         const struct archive_part *part =
             archive_point_group_part(point, &(struct archive_group){i, omissions->groups[i]});
         const struct log_hit *hit = &omissions->hits[i];
-        has_all &= part != NULL ? part->cut >= hit->changed : point->number > hit->mark;
+        if (part != NULL ? part->cut < hit->changed : point->number <= hit->mark) {
+            shards |= UINT64_C(1) << i;
+        }
     }
-    return has_all;
+    return shards;
 }
 
 /* Finds the first point with the omitted writes, and whether a wrong clock has kept them out of the
- * chosen one. Without a step in between, one punctual mark clears a shard's clock. */
+ * chosen one. Without a step in between, one punctual mark after a shard's own write clears its
+ * clock. */
 static bool find_complete(struct search *search, const struct omissions *omissions)
 {
     struct archive_moment *moment = search->moment;
@@ -274,7 +278,8 @@ static bool find_complete(struct search *search, const struct omissions *omissio
             }
             continue;
         }
-        const bool is_complete = has_all(&points.current, omissions);
+        const uint64_t lacking = lacking_shards(&points.current, omissions);
+        const bool is_complete = lacking == 0;
         struct timed_point next = {.point = points.current};
         /* As in archive_lags.c, only the difference between neighbours is a step. Those of version
          * 0.4.0 are skipped, because each would need its log. */
@@ -283,15 +288,14 @@ static bool find_complete(struct search *search, const struct omissions *omissio
             has_step |=
                 next.point.number > last.point.number && timed_point_step(&last, &next) != 0;
             last = next.point.number > last.point.number ? next : last;
+            lagging &= has_step ? UINT64_MAX : lacking | ~timed_point_punctual_shards(&next);
         }
         if (is_complete) {
-            const uint64_t late = omissions->shards & ~timed_point_punctual_shards(&next);
             moment->complete = count++ == 0 ? next : moment->complete;
             if (has_step) {
-                lagging |= count == 1 ? late : 0;
+                lagging |= count == 1 ? omissions->shards & ~timed_point_punctual_shards(&next) : 0;
                 break;
             }
-            lagging &= late;
         }
     }
     archive_points_close(&points);

@@ -277,6 +277,24 @@ UNIT_TEST(archive_clocks, times_lists_a_lag_whose_punctual_mark_precedes_the_las
     expect_ambiguous(points[0].clock_ms + 800);
 }
 
+/* Shard 1 gets two marks within 10 ms, and the second point omits it. */
+UNIT_TEST(archive_clocks, a_write_of_an_omitted_shard_does_not_prolong_the_lag_of_another)
+{
+    begin();
+    has_writes = true;
+    shards[0].stamp_error_ms = shards[0].clock_error_ms = -600;
+    for (int i = 0; i < LAG_POINTS + 6; i++) {
+        shards[1].stamp_error_ms = shards[1].clock_error_ms = i == 2 ? -990 : 0;
+        run_shards(SHARDS, 1);
+    }
+    points[2].count = 1;
+    put_logs();
+    const int64_t time_ms = points[1].clock_ms + 20;
+    CU_ASSERT_FALSE(is_listed(list_times(), "  ambiguous", time_ms));
+    CU_ASSERT_FALSE(is_refused(time_ms));
+    end();
+}
+
 UNIT_TEST(archive_clocks, times_finds_the_last_write_before_a_step_back_despite_a_gap)
 {
     begin();
