@@ -295,6 +295,18 @@ static bool read_marks(struct archiving *self, struct track *track)
     return is_read;
 }
 
+/* Another archiver's retention may have deleted the log. The real archiver then takes a new
+ * snapshot too. Without another archiver, damage fails the run. */
+static bool abandons_log(struct archiving *self, struct track *track)
+{
+    if (!self->audit->has_rival || !archive_is_damaged(&self->archive)) {
+        return false;
+    }
+    track->is_ended = true;
+    track->scanned = UINT64_MAX;
+    return true;
+}
+
 /* ---- Points, merging and retention ---- */
 
 /* Handles a failure, and returns whether the session continues. */
@@ -346,7 +358,7 @@ static bool publish_points(struct archiving *self)
         if (count == 0 && (unscanned == NULL || !read_marks(self, unscanned))) {
             tracks_sweep(tracks, false);
             /* A standby's retention may have deleted the log. */
-            return unscanned == NULL || !may_publish(self);
+            return unscanned == NULL || !may_publish(self) || abandons_log(self, unscanned);
         }
         if (count > 0 && !may_publish(self)) {
             return true;

@@ -125,3 +125,29 @@ UNIT_TEST(forward_cold, scripts_that_lock_one_key_wait_for_the_disk_and_for_each
     expect_prompt(1, "INCR c", ":1\r\n");
     end_overload(":10000\r\n");
 }
+
+/* Time at the disk does not count against request-timeout, so each retry would extend the wait. */
+UNIT_TEST(forward_cold, a_read_of_a_frozen_slot_loads_no_value)
+{
+    begin_overload(0, 0, "");
+    struct replica *replica = shard_lab_leader(1)->replica;
+    replica->options.memory.value_bytes_max = 1000;
+    replica->host.order_row = lab_rows_order;
+    shard_lab_lose_steps(1U << STEP_ACCEPT);
+    (void)shard_lab_begin_move("7365", 0);
+    shard_lab_run_to_phase(1, MOVE_FROZEN);
+    shard_lab_run(100);
+    const uint64_t orders = replica->loads->orders;
+    for (uint32_t i = 0; i < 2; i++) { /* Their reads are joined. */
+        lab_client_open(&readers[i], shard_lab_leader(0), NULL);
+        (void)forward_lab_say(&readers[i], i == 0 ? "BITCOUNT {c}1" : "BITCOUNT {c}2");
+    }
+    shard_lab_run(500);
+    CU_ASSERT_EQUAL(replica->loads->orders, orders);
+    shard_lab_lose_steps(0);
+    for (uint32_t i = 0; i < 2; i++) {
+        EXPECT_TEXT(lab_client_hear(&readers[i], 5000), ":4\r\n");
+        lab_client_deinit(&readers[i]);
+    }
+    forward_lab_close();
+}
