@@ -356,9 +356,11 @@ static bool publish_points(struct archiving *self)
         }
         struct track *unscanned = tracks_find_unscanned(tracks);
         if (count == 0 && (unscanned == NULL || !read_marks(self, unscanned))) {
-            tracks_sweep(tracks, false);
             /* A standby's retention may have deleted the log. */
-            return unscanned == NULL || !may_publish(self) || abandons_log(self, unscanned);
+            const bool is_done =
+                unscanned == NULL || !may_publish(self) || abandons_log(self, unscanned);
+            tracks_sweep(tracks, false);
+            return is_done;
         }
         if (count > 0 && !may_publish(self)) {
             return true;
