@@ -5,6 +5,8 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 
+#define HIDDEN_STEPS "the log has clock steps between two points"
+
 static int64_t earlier_of(int64_t a_ms, int64_t b_ms)
 {
     return a_ms < b_ms ? a_ms : b_ms;
@@ -49,7 +51,7 @@ static void add_range(struct archive_lags *lags, uint64_t number, int64_t from_m
             return;
         }
     }
-    append_range(lags, (struct lag_range){{from_ms, to_ms}, number, false});
+    append_range(lags, (struct lag_range){{from_ms, to_ms}, number, NULL});
 }
 
 /* Returns the end of the time range that selects the leg's first point. */
@@ -241,7 +243,7 @@ static bool read_steps(struct archive_lags *lags, struct archive *archive,
     archive_log_close(&log);
     if (is_hidden) {
         const int64_t to_ms = part->cut == UINT64_MAX ? lag->unpassed.to_ms : lags->open.to_ms;
-        append_range(lags, (struct lag_range){{from_ms, to_ms}, number, true});
+        append_range(lags, (struct lag_range){{from_ms, to_ms}, number, HIDDEN_STEPS});
     }
     return is_read && (outcome != ARCHIVE_LOG_FAILED || archive_is_damaged(archive));
 }
@@ -281,7 +283,13 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
                   leg.from_ms + later_of(covered_ms, 0) + 1, leg.from_ms + leg.span_ms);
         if (leg.step_ms != 0 && covered_ms < leg.span_ms) {
             const int64_t from_ms = leg.to_ms - leg.span_ms + later_of(covered_ms, 0) + 1;
-            append_range(lags, (struct lag_range){{from_ms, leg.to_ms}, leg.number, true});
+            append_range(lags, (struct lag_range){{from_ms, leg.to_ms}, leg.number, HIDDEN_STEPS});
+        }
+        /* After a step back, an earlier range of the listing may span this gap. */
+        if (later->point.is_lost) {
+            append_range(lags, (struct lag_range){{leg.from_ms + 1, leg.from_ms + leg.span_ms},
+                                                  leg.number,
+                                                  "a gap has the same times"});
         }
     }
     for (uint32_t at = 0; leg.has_recorded_step && is_read && at < later->point.count; at++) {

@@ -17,9 +17,9 @@ struct time_range {
 struct archive_lags {
     struct lag_range {
         struct time_range times;
-        uint64_t number;     /* a time counts only if it selects a point before this one */
-        bool is_hidden_step; /* no other range counts without shards */
-    } * ranges;              /* in any order */
+        uint64_t number;   /* a time counts only if it selects a point before this one */
+        const char *cause; /* NULL: a shard lags, which counts only with several shards */
+    } * ranges;            /* in any order */
     uint32_t count;
     uint32_t capacity;
     bool has_shards; /* some point has several */

@@ -206,8 +206,8 @@ static const char *find_ambiguity(const struct printing *printing, const struct 
         const struct lag_range *lag = &printing->lags.ranges[i];
         if (number <= lag->number &&
             leg_search_is_within(search, lag->times.from_ms, lag->times.to_ms)) {
-            search->is_skewed |= !lag->is_hidden_step && printing->lags.has_shards;
-            cause = lag->is_hidden_step ? "the log has clock steps between two points" : cause;
+            search->is_skewed |= lag->cause == NULL && printing->lags.has_shards;
+            cause = lag->cause != NULL ? lag->cause : cause;
         }
     }
     return search->is_skewed ? "the clocks of the shards differed" : cause;

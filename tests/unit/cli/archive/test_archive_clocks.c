@@ -342,6 +342,29 @@ UNIT_TEST(archive_clocks, times_lists_what_a_start_with_a_wrong_clock_makes_ambi
     check_listing();
 }
 
+UNIT_TEST(archive_clocks, times_lists_a_gap_within_the_range_of_a_wrong_clock)
+{
+    begin();
+    run(0, 0, 3);
+    for (uint32_t i = 0; i < SHARDS; i++) {
+        shards[i].term++;
+        shards[i].stamp_error_ms = 3600 * 1000;
+    }
+    run(3600, 3600, 1);
+    run(0, 0, 4);
+    for (uint32_t i = 0; i < count; i++) {
+        points[i].count = 1;
+    }
+    points[count - 1].is_lost = true;
+    points[count - 1].gap_ms = points[count - 2].time_ms;
+    put_logs();
+    const char *listing = list_times();
+    CU_ASSERT(is_listed(listing, "  restorable", now_ms - 500) && is_refused(now_ms - 500));
+    CU_ASSERT(is_listed(listing, "  ambiguous", now_ms - 500));
+    CU_ASSERT_FALSE(is_listed(listing, "  ambiguous", now_ms - 1000) || is_refused(now_ms - 1000));
+    end();
+}
+
 UNIT_TEST(archive_clocks, the_manifests_alone_show_that_one_shard_repeated_a_time)
 {
     begin();
