@@ -21,7 +21,7 @@ from pathlib import Path
 
 RELEASED = "01113e35"
 # A commit whose lint stage has passed in CI. Advance it only to another such commit.
-PASSED = "42e7c8e3"
+PASSED = "f39c0713"
 # JavaScript and Python files in src must have types unless this commit has them.
 UNTYPED = "680aa60e"
 KEPT = Path("build/lint")
