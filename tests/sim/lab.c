@@ -220,7 +220,7 @@ static uint64_t time_of(const struct lab_node *node, uint64_t node_ms)
 uint64_t lab_heavy_ms(const struct lab_node *node)
 {
     uint64_t index = node->lab->heavy_index;
-    bool is_at_it = node->replica != NULL && node->applied_before < index &&
+    bool is_at_it = node->is_ending_turn && node->applied_before < index &&
                     node->replica->applied_index >= index;
     return is_at_it ? node->heavy_ms : 0;
 }
@@ -232,7 +232,7 @@ static void note_heavy(struct lab_node *node)
     if (node->applied_before < node->replica->applied_index || replica_is_paused(node->replica)) {
         node->applied_ms = node->lab->now_ms;
     }
-    node->applied_before = node->replica->applied_index;
+    node->is_ending_turn = false;
     if (heavy_ms > 0) {
         node->busy_until_ms = node->lab->now_ms + heavy_ms;
         node->paused_since_ms = node->lab->now_ms;
@@ -257,6 +257,7 @@ static void end_turn(struct lab_node *node)
     struct lab *lab = node->lab;
     struct replica_ready ready;
     node->applied_before = node->replica->applied_index;
+    node->is_ending_turn = true;
     bool held_appends = node->replica->debt->holds_appends;
     if (replica_end_turn(node->replica, &ready) != RESULT_OK) {
         lab_fail(lab, "node %u found its log corrupt", node->number + 1);

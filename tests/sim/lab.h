@@ -49,10 +49,11 @@ struct lab_node {
     int64_t wall_offset_ms;     /* its wall clock is this ahead of the lab's */
     uint64_t heavy_ms;          /* so long it takes to apply the entry at lab.heavy_index */
     uint64_t applied_before;    /* this turn */
-    uint64_t applied_ms;        /* when it last applied an entry, or was in the middle of one */
-    uint64_t busy_until_ms;     /* with that, and paused; 0: it is not */
-    uint64_t paused_ms;         /* in all */
-    uint64_t working_ms;        /* with shards: when it last had a reason to hold commands */
+    bool is_ending_turn;    /* Only then does that entry take time, or the clock would jump back. */
+    uint64_t applied_ms;    /* when it last applied an entry, or was in the middle of one */
+    uint64_t busy_until_ms; /* with that, and paused; 0: it is not */
+    uint64_t paused_ms;     /* in all */
+    uint64_t working_ms;    /* with shards: when it last had a reason to hold commands */
     uint64_t paused_since_ms;
     uint64_t turns;
     uint64_t turns_at; /* turns taken at turns_at_ms */
