@@ -292,19 +292,14 @@ static bool read_marks(struct archiving *self, struct track *track)
            track_scan(&self->session.tracks, track, &log.current.entry)) {
     }
     archive_log_close(&log);
-    return is_read;
-}
-
-/* Another archiver's retention may have deleted the log. The real archiver then takes a new
- * snapshot too. Without another archiver, damage fails the run. */
-static bool abandons_log(struct archiving *self, struct track *track)
-{
-    if (!self->audit->has_rival || !archive_is_damaged(&self->archive)) {
-        return false;
+    /* Only another archiver's retention may delete the log. The real archiver ends the track too.
+     */
+    if (!is_read && self->audit->has_rival && archive_is_damaged(&self->archive)) {
+        track->is_ended = true;
+        track->scanned = UINT64_MAX;
+        return true;
     }
-    track->is_ended = true;
-    track->scanned = UINT64_MAX;
-    return true;
+    return is_read;
 }
 
 /* ---- Points, merging and retention ---- */
@@ -356,11 +351,9 @@ static bool publish_points(struct archiving *self)
         }
         struct track *unscanned = tracks_find_unscanned(tracks);
         if (count == 0 && (unscanned == NULL || !read_marks(self, unscanned))) {
-            /* A standby's retention may have deleted the log. */
-            const bool is_done =
-                unscanned == NULL || !may_publish(self) || abandons_log(self, unscanned);
             tracks_sweep(tracks, false);
-            return is_done;
+            /* A standby's retention may have deleted the log. */
+            return unscanned == NULL || !may_publish(self);
         }
         if (count > 0 && !may_publish(self)) {
             return true;

@@ -328,30 +328,29 @@ UNIT_TEST(archive_clocks, times_lists_a_small_lag_only_if_it_lasts)
 }
 
 /* The log's clock jumps too, so only the later step back shows the error. */
-UNIT_TEST(archive_clocks, times_lists_what_a_start_with_a_wrong_clock_makes_ambiguous)
+static void run_with_wrong_start(int seconds)
 {
-    begin();
-    has_writes = true;
     run(0, 0, 3);
     for (uint32_t i = 0; i < SHARDS; i++) {
         shards[i].term++;
         shards[i].stamp_error_ms = 3600 * 1000;
     }
-    run(3600, 3600, 3);
+    run(3600, 3600, seconds);
     run(0, 0, 4);
+}
+
+UNIT_TEST(archive_clocks, times_lists_what_a_start_with_a_wrong_clock_makes_ambiguous)
+{
+    begin();
+    has_writes = true;
+    run_with_wrong_start(3);
     check_listing();
 }
 
 UNIT_TEST(archive_clocks, times_lists_a_gap_within_the_range_of_a_wrong_clock)
 {
     begin();
-    run(0, 0, 3);
-    for (uint32_t i = 0; i < SHARDS; i++) {
-        shards[i].term++;
-        shards[i].stamp_error_ms = 3600 * 1000;
-    }
-    run(3600, 3600, 1);
-    run(0, 0, 4);
+    run_with_wrong_start(1);
     for (uint32_t i = 0; i < count; i++) {
         points[i].count = 1;
     }
