@@ -292,8 +292,7 @@ static bool read_marks(struct archiving *self, struct track *track)
            track_scan(&self->session.tracks, track, &log.current.entry)) {
     }
     archive_log_close(&log);
-    /* Only another archiver's retention may delete the log. The real archiver ends the track too.
-     */
+    /* Only another archiver's retention may delete the log. The real archiver does the same. */
     if (!is_read && self->audit->has_rival && archive_is_damaged(&self->archive)) {
         track->is_ended = true;
         track->scanned = UINT64_MAX;
