@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/sort.h"
+#include "command/meter.h"
 
 /* It passes if the series has the label with one of the values, or else if it is negated. */
 struct label_test {
