@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "lib/unit.h"
-#include "unit/cli/import/import_clock.h"
+#include "unit/cli/fake_clock.h"
 
 UNIT_TEST(archive_progress, long_work_replaces_its_line_with_the_name_of_a_silent_step)
 {
@@ -14,11 +14,11 @@ UNIT_TEST(archive_progress, long_work_replaces_its_line_with_the_name_of_a_silen
     const int terminal = open(ptsname(screen), O_WRONLY | O_NOCTTY);
     const int errors = dup(STDERR_FILENO);
     CU_ASSERT_FATAL(terminal >= 0 && errors >= 0 && dup2(terminal, STDERR_FILENO) >= 0);
-    import_clock_start();
+    fake_clock_start();
     archive_progress_begin(0, "loading");
-    import_clock_advance(1000);
+    fake_clock_advance(1000);
     archive_progress_add(0);
-    import_clock_stop();
+    fake_clock_stop();
     archive_progress_announce("joining");
     (void)dup2(errors, STDERR_FILENO);
     (void)close(errors);

@@ -222,7 +222,7 @@ static void close_client(int place)
 static void apply_effects(const struct import_rule *rule)
 {
     struct buf changes = {0};
-    import_clock_advance(rule->takes_ms);
+    fake_clock_advance(rule->takes_ms);
     if (rule->breaks_link && nodes.link != 0) {
         close_client(nodes.link);
     }
@@ -417,7 +417,7 @@ void import_lab_begin(void)
     nodes.polled[SOURCE_LISTENER].fd = open_port(&feed->source.node, true);
     require(import_spool_open(&feed->dump) && import_spool_open(&feed->source.changes) &&
             pthread_create(&nodes.thread, NULL, serve, NULL) == 0);
-    import_clock_start();
+    fake_clock_start();
 }
 
 static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *walk)
@@ -442,7 +442,7 @@ void import_lab_end(void)
     import_spool_close(&feed->source.changes);
     buf_deinit(&feed->pending);
     import_report_clear(&import_lab.report);
-    import_clock_stop();
+    fake_clock_stop();
     (void)close(saved.stop);
     require(pthread_join(nodes.thread, NULL) == 0);
     for (int place = 0; place < CLIENTS_MAX; place++) {

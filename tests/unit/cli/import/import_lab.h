@@ -1,5 +1,5 @@
 /* import_lab.h -- a scripted cluster and a scripted source on loopback ports, in an empty working
- * directory and with the clock of import_clock.h.
+ * directory and with the clock of fake_clock.h.
  *
  * Bytes are written as text: | is CR LF, ~ is NUL, {300} is 300 times x, and <SET k v> is that
  * command in RESP. A node logs each command as "SET k v;". A long or binary argument is logged as
@@ -10,7 +10,7 @@
 
 #include "cli/import/import_live.h"
 #include "lib/unit_text.h"
-#include "unit/cli/import/import_clock.h"
+#include "unit/cli/fake_clock.h"
 
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 #define EACH_ROW(row, rows)                                                                        \

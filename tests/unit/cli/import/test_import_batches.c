@@ -148,13 +148,13 @@ UNIT_TEST(import_batches, the_expiry_pause_is_retried_and_renewed_after_a_minute
     import_lab_begin();
     IMPORT_LAB_ADD(rules);
     CU_ASSERT_EQUAL(import_target_pause_expiry(target), CTL_OK);
-    import_clock_advance(60000);
+    fake_clock_advance(60000);
     CU_ASSERT_EQUAL(import_target_keep_paused(target), CTL_OK);
     EXPECT_TEXT(import_lab_log(CLUSTER), PAUSE PAUSE PAUSE);
-    import_clock_advance(1);
+    fake_clock_advance(1);
     CU_ASSERT_EQUAL(import_target_keep_paused(target), CTL_OK);
     EXPECT_TEXT(import_lab_log(CLUSTER), PAUSE);
-    import_clock_advance(600000);
+    fake_clock_advance(600000);
     import_lab_put(import_target_add(target, 0, NULL), "<DEL k>");
     unit_capture_begin();
     CU_ASSERT_EQUAL(import_target_flush(target), CTL_NO);

@@ -77,8 +77,8 @@ static void check(const void *context)
     EXPECT_TEXT(import_lab_log(SOURCE), or_else(row->source_log, "..."));
     EXPECT_TEXT(import_lab_log(CLUSTER), or_else(row->cluster_log, "..."));
     EXPECT_TEXT(printed.out, or_else(row->out, "..."));
-    CU_ASSERT(import_clock_elapsed_ms() >= row->elapsed_ms_min);
-    CU_ASSERT(row->elapsed_ms_max == 0 || import_clock_elapsed_ms() <= row->elapsed_ms_max);
+    CU_ASSERT(fake_clock_elapsed_ms() >= row->elapsed_ms_min);
+    CU_ASSERT(row->elapsed_ms_max == 0 || fake_clock_elapsed_ms() <= row->elapsed_ms_max);
     import_lab_end();
     if (keyboard >= 0) {
         (void)close(keyboard);

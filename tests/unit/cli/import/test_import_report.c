@@ -69,18 +69,18 @@ UNIT_TEST(import_report, progress_is_a_line_every_ten_seconds_without_a_terminal
         {10000, 100, 0, "import: data: 100 bytes, 10 bytes/s\n"},
         {10000, 0, 400, "import: data: 0 bytes of 400 bytes, 0%, 0 bytes/s\n"},
     };
-    import_clock_start();
+    fake_clock_start();
     EACH_ROW(row, rows)
     {
         struct import_report report = {.keys = 0};
         import_report_begin(&report, 0);
-        import_clock_advance(row->after_ms);
+        fake_clock_advance(row->after_ms);
         unit_capture_begin();
         import_report_progress(&report, "data", row->done, row->total);
         import_report_end_line(&report);
         EXPECT_TEXT(unit_capture_end().errors, row->line);
     }
-    import_clock_stop();
+    fake_clock_stop();
 }
 
 UNIT_TEST(import_report, a_message_ends_the_line_of_progress_and_each_note_is_printed_once)

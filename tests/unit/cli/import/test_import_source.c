@@ -109,7 +109,7 @@ UNIT_TEST(import_source, bytes_after_the_data_are_changes_and_old_syncs_do_not_c
     static const struct row row = {{FIRST(OFFER "$4|datamore")}, GIVES("", SYNC), .full_syncs = 10};
     uint64_t offset = 0;
     begin(&row);
-    import_clock_advance(1);
+    fake_clock_advance(1);
     CU_ASSERT_EQUAL(import_source_fetch(source, &import_lab.feed.dump, &offset), CTL_OK);
     CU_ASSERT_STRING_EQUAL(take_spooled(&import_lab.feed.dump), "data");
     CU_ASSERT_STRING_EQUAL(take_spooled(&source->changes), "more");
@@ -151,7 +151,7 @@ static bool is_acknowledged(int server)
 
 static void serve_after(int64_t ms)
 {
-    import_clock_advance(ms);
+    fake_clock_advance(ms);
     import_source_serve(source);
 }
 
@@ -325,10 +325,10 @@ UNIT_TEST(import_control, a_pause_is_renewed_each_second)
     struct import_control control = {.source = source};
     begin(&row);
     CU_ASSERT(import_control_keep_paused(&control) && import_control_pause(&control));
-    import_clock_advance(999);
+    fake_clock_advance(999);
     CU_ASSERT(import_control_keep_paused(&control));
     EXPECT_TEXT(import_lab_log(SOURCE), "CLIENT PAUSE 10000 WRITE;");
-    import_clock_advance(1);
+    fake_clock_advance(1);
     CU_ASSERT(import_control_keep_paused(&control));
     import_control_unpause(&control);
     import_control_close(&control);
@@ -385,7 +385,7 @@ UNIT_TEST(import_changes, nothing_is_applied_after_a_gap_or_a_failure)
         source->needs_full_sync = !has_failed;
         CU_ASSERT(import_spool_put(&source->changes, import_lab_bytes("<DEL a>")));
         import_live_take_changes(live, 100);
-        CU_ASSERT(import_spool_size(&source->changes) > 0 && import_clock_elapsed_ms() == 0);
+        CU_ASSERT(import_spool_size(&source->changes) > 0 && fake_clock_elapsed_ms() == 0);
         CU_ASSERT_FALSE(
             import_feed_has_applied(&import_lab.feed, &(struct import_position){.offset = 0}));
         import_lab_end();

@@ -1,5 +1,5 @@
-/* import_clock.c -- see import_clock.h. */
-#include "unit/cli/import/import_clock.h"
+/* fake_clock.c -- see fake_clock.h. */
+#include "unit/cli/fake_clock.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -15,24 +15,24 @@ static _Thread_local bool is_started;
 static _Atomic int64_t elapsed_ms;
 static int64_t skipped_ms;
 
-void import_clock_start(void)
+void fake_clock_start(void)
 {
     elapsed_ms = 0;
     skipped_ms = 0;
     is_started = true;
 }
 
-void import_clock_stop(void)
+void fake_clock_stop(void)
 {
     is_started = false;
 }
 
-void import_clock_advance(int64_t ms)
+void fake_clock_advance(int64_t ms)
 {
     elapsed_ms += ms;
 }
 
-int64_t import_clock_elapsed_ms(void)
+int64_t fake_clock_elapsed_ms(void)
 {
     return elapsed_ms;
 }
@@ -47,16 +47,16 @@ int clock_gettime(clockid_t clock, struct timespec *now)
     if (!is_started && clock != CLOCK_MONOTONIC_COARSE) {
         return (int)syscall(SYS_clock_gettime, clock, now);
     }
-    *now = timespec_of(is_started ? IMPORT_CLOCK_START_MS + elapsed_ms : 0);
+    *now = timespec_of(is_started ? FAKE_CLOCK_START_MS + elapsed_ms : 0);
     return 0;
 }
 
 /* It has another name in C, because glibc declares the array of poll as write-only. */
-int import_clock_poll(struct pollfd *all, nfds_t count, int timeout_ms) __asm__("poll");
+int fake_clock_poll(struct pollfd *all, nfds_t count, int timeout_ms) __asm__("poll");
 
 /* Skips sleeps, and the short waits for changes on a replication link. A wait for a reply is real,
  * and does not move the clock. */
-int import_clock_poll(struct pollfd *all, nfds_t count, int timeout_ms)
+int fake_clock_poll(struct pollfd *all, nfds_t count, int timeout_ms)
 {
     struct timespec timeout = timespec_of(timeout_ms);
     bool is_sleep = count == 0 || all[0].fd < 0;
