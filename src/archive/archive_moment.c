@@ -281,6 +281,7 @@ static bool find_complete(struct search *search, const struct omissions *omissio
         const uint64_t lacking = lacking_shards(&points.current, omissions);
         const bool is_complete = lacking == 0;
         struct timed_point next = {.point = points.current};
+        uint64_t punctual = 0;
         /* As in archive_lags.c, only the difference between neighbours is a step. Those of version
          * 0.4.0 are skipped, because each would need its log. */
         if (is_complete || next.point.parts[0].mark.time.is_known) {
@@ -288,12 +289,13 @@ static bool find_complete(struct search *search, const struct omissions *omissio
             has_step |=
                 next.point.number > last.point.number && timed_point_step(&last, &next) != 0;
             last = next.point.number > last.point.number ? next : last;
-            lagging &= has_step ? UINT64_MAX : lacking | ~timed_point_punctual_shards(&next);
+            punctual = timed_point_punctual_shards(&next);
+            lagging &= has_step ? UINT64_MAX : lacking | ~punctual;
         }
         if (is_complete) {
             moment->complete = count++ == 0 ? next : moment->complete;
             if (has_step) {
-                lagging |= count == 1 ? omissions->shards & ~timed_point_punctual_shards(&next) : 0;
+                lagging |= count == 1 ? omissions->shards & ~punctual : 0;
                 break;
             }
         }

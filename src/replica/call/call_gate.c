@@ -60,6 +60,13 @@ static bool meets_lock(const struct replica *replica, const struct call *call,
     return locks_conflict(replica, call, answer);
 }
 
+bool call_gate_admits_keys(struct replica *replica, const struct call *call,
+                           struct call_answer *answer)
+{
+    return call_gate_admits_slots(replica, call, answer) &&
+           (!meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED));
+}
+
 bool call_gate_has_newer_definitions(const struct replica *replica, const struct call *call)
 {
     return call->definitions != 0 && replica->shards->state.definitions >= call->definitions;

@@ -8,12 +8,12 @@
 /* The origin resends the rest of a pipeline each time, so shorter turns would waste its CPU. */
 enum { TURN_LOADS_MIN = 16 };
 
-/* Such a read is refused and retried. It must not wait for values first, because that time does not
- * count against request-timeout. */
-static bool reads_frozen_slot(struct replica *replica, const struct waiting_read *read)
+/* A read of a locked key, or of a slot that is frozen or has moved, is refused and retried. It must
+ * not wait for values first, because that time does not count against request-timeout. */
+static bool will_be_refused(struct replica *replica, const struct waiting_read *read)
 {
-    return replica->shards->state.move.phase == MOVE_FROZEN && !read->loads.passes_queue &&
-           !call_gate_admits_slots(replica, &read->call, &(struct call_answer){.number = 0});
+    return !read->loads.passes_queue && keyspace_has_stubs(replica->keyspace) &&
+           !call_gate_admits_keys(replica, &read->call, &(struct call_answer){.number = 0});
 }
 
 void call_loads_admit(struct replica *replica, struct waiting_read *read)
@@ -28,15 +28,15 @@ void call_loads_admit(struct replica *replica, struct waiting_read *read)
         return;
     }
     const bool is_whole = values.commands_size == call->commands.size;
-    const bool is_frozen = reads_frozen_slot(replica, read);
+    const bool is_refused = will_be_refused(replica, read);
     if ((call->flags & CALL_HAS_PARTS) != 0) {
-        read->is_split = values.count > room || !is_whole || is_frozen;
+        read->is_split = values.count > room || !is_whole || is_refused;
     } else if (!read->loads.passes_queue) {
         read->is_shortened = !is_whole;
         call->commands.size = values.commands_size;
     }
     read->is_lone = is_whole && values.count <= LOADS_LONE_MAX;
-    if (!read->is_split && !is_frozen) {
+    if (!read->is_split && !is_refused) {
         entry_values_prefetch(replica, call,
                               read->loads.passes_queue ? LOAD_FOR_CLIENT : LOAD_AHEAD);
     }
@@ -61,7 +61,7 @@ bool call_loads_park(struct replica *replica, struct waiting_read *read)
 {
     /* The other parts of a call may still need their values. */
     const bool has_parts = (read->call.flags & CALL_HAS_PARTS) != 0;
-    if (read->is_split || (!has_parts && reads_frozen_slot(replica, read)) ||
+    if (read->is_split || (!has_parts && will_be_refused(replica, read)) ||
         !entry_values_await(replica, &read->call, read->is_lone, &read->loads, NULL)) {
         return false;
     }

@@ -189,6 +189,9 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
 /* The same for the slots alone. */
 bool call_gate_admits_slots(struct replica *replica, const struct call *call,
                             struct call_answer *answer);
+/* The same for the slots and locks alone. It reads no value. */
+bool call_gate_admits_keys(struct replica *replica, const struct call *call,
+                           struct call_answer *answer);
 /* Whether the values of a LOCK's share, or of a RUN that may not fail in part, follow the rules of
  * replica/apply/exec_values.h. An error goes to reply. */
 bool call_gate_admits_values(struct replica *replica, const struct call *call,

@@ -5,7 +5,7 @@
 #include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "lib/unit_text.h"
-#include "replica/replica_internal.h"
+#include "replica/call/calls_internal.h"
 #include "replica/resources/loads.h"
 #include "unit/client/forward/forward_lab.h"
 
@@ -127,27 +127,57 @@ UNIT_TEST(forward_cold, scripts_that_lock_one_key_wait_for_the_disk_and_for_each
 }
 
 /* Time at the disk does not count against request-timeout, so each retry would extend the wait. */
-UNIT_TEST(forward_cold, a_read_of_a_frozen_slot_loads_no_value)
+static void expect_no_wait_for_disk(uint32_t readers_wanted, uint32_t prefetches)
+{
+    struct replica *replica = shard_lab_leader(1)->replica;
+    const uint64_t orders = replica->loads->orders;
+    shard_lab_leader(1)->rows.delay_ms = 1000;
+    for (uint32_t i = 0; i < readers_wanted; i++) { /* Two reads are joined. */
+        lab_client_open(&readers[i], shard_lab_leader(0), NULL);
+        (void)forward_lab_say(&readers[i], i == 0 ? "BITCOUNT {c}1" : "BITCOUNT {c}2");
+    }
+    shard_lab_run(500);
+    CU_ASSERT(list_is_empty(&replica->calls->cold_reads));
+    CU_ASSERT_EQUAL(replica->loads->orders, orders + prefetches);
+    shard_lab_lose_steps(0);
+    forward_lab_heal();
+    for (uint32_t i = 0; i < readers_wanted; i++) {
+        EXPECT_TEXT(lab_client_hear(&readers[i], 5000), ":4\r\n");
+        lab_client_deinit(&readers[i]);
+    }
+    forward_lab_close();
+}
+
+static void begin_without_cache(void)
 {
     begin_overload(0, 0, "");
     struct replica *replica = shard_lab_leader(1)->replica;
     replica->options.memory.value_bytes_max = 1000;
     replica->host.order_row = lab_rows_order;
-    shard_lab_lose_steps(1U << STEP_ACCEPT);
-    (void)shard_lab_begin_move("7365", 0);
-    shard_lab_run_to_phase(1, MOVE_FROZEN);
-    shard_lab_run(100);
-    const uint64_t orders = replica->loads->orders;
-    for (uint32_t i = 0; i < 2; i++) { /* Their reads are joined. */
-        lab_client_open(&readers[i], shard_lab_leader(0), NULL);
-        (void)forward_lab_say(&readers[i], i == 0 ? "BITCOUNT {c}1" : "BITCOUNT {c}2");
+}
+
+UNIT_TEST(forward_cold, a_read_of_a_frozen_slot_loads_no_value)
+{
+    for (uint32_t count = 1; count <= 2; count++) {
+        begin_without_cache();
+        shard_lab_lose_steps(1U << STEP_ACCEPT);
+        (void)shard_lab_begin_move("7365", 0);
+        shard_lab_run_to_phase(1, MOVE_FROZEN);
+        shard_lab_run(100);
+        expect_no_wait_for_disk(count, 0);
     }
-    shard_lab_run(500);
-    CU_ASSERT_EQUAL(replica->loads->orders, orders);
-    shard_lab_lose_steps(0);
-    for (uint32_t i = 0; i < 2; i++) {
-        EXPECT_TEXT(lab_client_hear(&readers[i], 5000), ":4\r\n");
-        lab_client_deinit(&readers[i]);
+}
+
+UNIT_TEST(forward_cold, a_read_of_a_locked_key_does_not_wait_for_its_value)
+{
+    for (uint32_t count = 1; count <= 2; count++) {
+        begin_without_cache();
+        struct lab_client *holder = forward_lab_exclusive_client(2);
+        forward_lab_lose_calls(2, 1U << CALL_FINISH);
+        (void)forward_lab_say(holder, "MULTI;SET a 1;EXPIRE {c}1 999;EXPIRE {c}2 999;EXEC");
+        forward_lab_run_to_lock(1);
+        shard_lab_run(100);
+        CU_ASSERT_EQUAL(shard_lab_leader(1)->replica->calls->locks.granted_count, 1);
+        expect_no_wait_for_disk(count, count); /* Each read queues for a lock, which prefetches. */
     }
-    forward_lab_close();
 }
