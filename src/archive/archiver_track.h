@@ -46,6 +46,13 @@ static inline void track_note_upload(struct track *track, uint64_t index, uint64
     track->unmarked_index = max_u64(index, max_u64(track->durable, track->mark_index));
 }
 
+/* Ends a track whose next marks cannot be read, because its archived log is damaged. */
+static inline void track_abandon(struct track *track)
+{
+    track->is_ended = true;
+    track->scanned = UINT64_MAX;
+}
+
 /* Whether the entry changes no data, decides nothing, and is not worth an upload by itself. */
 bool track_is_filler(const struct raft_entry *entry);
 /* Whether a point of several shards can do without the entry, although it may be its mark. */

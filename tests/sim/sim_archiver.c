@@ -292,10 +292,9 @@ static bool read_marks(struct archiving *self, struct track *track)
            track_scan(&self->session.tracks, track, &log.current.entry)) {
     }
     archive_log_close(&log);
-    /* Only another archiver's retention may delete the log. The real archiver does the same. */
+    /* Damage fails the run, unless another archiver's retention may have deleted the log. */
     if (!is_read && self->audit->has_rival && archive_is_damaged(&self->archive)) {
-        track->is_ended = true;
-        track->scanned = UINT64_MAX;
+        track_abandon(track);
         return true;
     }
     return is_read;

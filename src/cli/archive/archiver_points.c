@@ -123,8 +123,7 @@ static bool read_marks(struct archiver *archiver, struct archive *archive, struc
     archive_log_close(&log);
     if (!is_read && archive_is_damaged(archive)) {
         archiver_warn("%s. The archiver takes a new snapshot", archive->error);
-        track->is_ended = true;
-        track->scanned = UINT64_MAX;
+        track_abandon(track);
         return true;
     }
     return is_read;
