@@ -8,7 +8,8 @@
  *     forward.c          which commands are taken, and the queue
  *     forward_memory.c   makes large commands take turns while memory is short
  *     forward_window.h   makes writes wait while their shard is overloaded
- *     forward_turn.c     starts runs, and decides what follows a refusal
+ *     forward_turn.c     starts and ends runs
+ *     run_refusal.c      decides what follows a refusal
  *     deliver.c          puts the replies into the output, and completes the commands
  *     run_state.h        a run, its strategies and its phases
  *     run_strategy.c     the functions of each strategy
@@ -140,9 +141,11 @@ struct forwarding {
     struct buf slots; /* the claims of the slots that it needs whole, likewise */
     struct buf kills; /* the killed scripts of the items: run_kill.c */
     struct search_memo searches;
-    uint64_t progress_ms;       /* when a command last succeeded */
-    uint64_t links_until_ms;    /* until then, its commands are expected to follow links */
-    uint64_t written_ms;        /* when a write was last answered */
+    uint64_t progress_ms;    /* when a command last succeeded */
+    uint64_t down_shards;    /* a bit for each unreachable shard that a command has timed out for */
+    uint64_t down_ms;        /* when a command last timed out */
+    uint64_t links_until_ms; /* until then, its commands are expected to follow links */
+    uint64_t written_ms;     /* when a write was last answered */
     struct wait_entry awaiting; /* forward_await */
     struct heap_node delay;     /* among those that are delayed, by time */
     struct list link;           /* among the sessions whose queue is not empty */

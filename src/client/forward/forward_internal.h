@@ -134,6 +134,13 @@ bool run_exec_wants_searches(struct run *run);
 /* False: the oldest command has to be planned by itself, and nothing was done. */
 bool run_pipeline_plan(struct run *run);
 
+/* ---- run_refusal.c ---- */
+
+/* Whether the run was refused because of a lock or a change of its keys. */
+bool run_has_conflict(const struct run *run);
+/* Fails the oldest command of a refused run, or returns how long its next try waits. */
+uint64_t run_follow_refusal(const struct run *run);
+
 /* ---- run_conflict.c ---- */
 
 /* For a run that has met a lock or a change. Returns how long the next try waits. */

@@ -1,11 +1,10 @@
-/* forward_turn.c -- starts the runs of all sessions, and decides what follows a refusal. */
+/* forward_turn.c -- starts the runs of all sessions, and ends them. */
 #include "client/forward/forward_internal.h"
 
 #include "client/forward/forward_joint.h"
 #include "client/forward/run_lend.h"
 #include "client/forward/run_pop.h"
 #include "client/forward/run_search.h"
-#include <stdio.h>
 
 #include "base/mem_reclaim.h"
 #include "base/min_max.h"
@@ -17,11 +16,9 @@
 #include "client/scripting/resting.h"
 #include "client/scripting/trace.h"
 #include "replica/apply/run.h"
-#include "replica/resources/disk_stall.h"
 
-enum { DELAY_MS_MAX = 32, TURN_RUNS_MAX = 4096 };
+enum { TURN_RUNS_MAX = 4096 };
 enum { RECHECK_MS = 20 }; /* No event reports free memory, or the timeout of a definition. */
-enum { BACKOFF_TRIES = 6, BACKOFF_DIVISOR = 4, BACKOFF_MS_MAX = 64 };
 
 void forwarder_init(struct forwarder *forwarder)
 {
@@ -77,136 +74,6 @@ void forwarder_deinit(struct executor *executor)
     buf_deinit(&forwarder->words);
     buf_deinit(&forwarder->scratch);
     buf_deinit(&forwarder->read_keys);
-}
-
-/* ---- Refusals ---- */
-
-static bool is_conflict(enum call_outcome outcome)
-{
-    return outcome == CALL_LOCKED || outcome == CALL_CHANGED || outcome == CALL_ABORTED ||
-           outcome == CALL_STALE;
-}
-
-/* The shard whose hung disk has refused the run, so that waiting would not help, or SHARD_NONE.
- * Other shards put off the transactions of a node whose users and functions are out of date, and
- * those stay so while its own shard cannot commit. */
-static uint32_t find_stalled_shard(const struct run *run)
-{
-    uint32_t shard = run->refusing_shard;
-    bool depends =
-        run->refusal == CALL_UNSENT || run->refusal == CALL_LOCKED || run->refusal == CALL_ABORTED;
-    if (run->refusal == CALL_LATER && !run->reported.is_over_budget) {
-        const struct shard_state *own = shards_state(run->replica);
-        const struct shard_status *status = shards_status(run->replica, shard);
-        depends = disk_stall_effect(run->replica) == STALL_ALL ||
-                  (status != NULL && status->definitions > own->definitions);
-        shard = own->number;
-    }
-    return depends && calls_is_shard_stalled(run->replica, shard) ? shard : SHARD_NONE;
-}
-
-static bool is_stalled(const struct run *run)
-{
-    return find_stalled_shard(run) != SHARD_NONE;
-}
-
-static void time_out(const struct run *run)
-{
-    char error[256];
-    const uint32_t stalled = find_stalled_shard(run);
-    const char *own_refusal = disk_stall_find_refusal(run->replica, STALL_WRITES);
-    if (stalled == shards_state(run->replica)->number && own_refusal != NULL) {
-        (void)snprintf(error, sizeof(error), "%s", own_refusal);
-    } else if (stalled != SHARD_NONE) {
-        (void)snprintf(error, sizeof(error), "CLUSTERDOWN shard %u %s. The command was not run",
-                       stalled, shard_obstacle_text(OBSTACLE_DISK_HANGS));
-    } else if (run->reported.has_escaped) {
-        (void)snprintf(error, sizeof(error),
-                       "TRYAGAIN the script needs keys of other shards, which works once all nodes "
-                       "are upgraded. The command was not run");
-    } else if (is_conflict(run->refusal) || run->refusal == CALL_LATER) {
-        (void)snprintf(error, sizeof(error),
-                       "TRYAGAIN %s on shard %u for longer than request-timeout. The command was "
-                       "not run",
-                       run->refusal == CALL_LATER
-                           ? "a backup or a change of users held up transactions"
-                           : "other transactions kept the keys locked",
-                       run->refusing_shard);
-    } else if (run->refusal == CALL_MOVED || run->refusal == CALL_FROZEN) {
-        (void)snprintf(error, sizeof(error),
-                       "CLUSTERDOWN a slot is being handed over to another shard, but one of the "
-                       "two has no leader, or a recovery has lost part of the move; quorumctl "
-                       "doctor shows which. The command was not run");
-    } else {
-        (void)snprintf(error, sizeof(error),
-                       "CLUSTERDOWN shard %u has no leader, or this node cannot reach it. The "
-                       "command was not run",
-                       run->refusing_shard);
-    }
-    run->session->executor->forwarder->figures.timeouts++;
-    forward_item_fail(run->session->forwarding, 0, REQUEST_NOT_RUN, error);
-}
-
-/* Whether the oldest command has lost most of its time to a shard that only later commands or other
- * clients may need. */
-static bool deserves_own_try(const struct run *run)
-{
-    const struct forward_tries *tries = &run->session->forwarding->tries;
-    const uint64_t margin_ms = replica_options(run->replica)->request_timeout_ms / 4;
-    const bool has_lost_time = !is_conflict(run->refusal) && run->refusal != CALL_LATER &&
-                               replica_now_ms(run->replica) + margin_ms >= run_deadline_ms(run);
-    return (has_lost_time || is_stalled(run)) &&
-           (run->items_count > 1 || (run->strategy == STRATEGY_JOINT && run->merged.shards != 0)) &&
-           !(tries->is_alone && tries->is_separate);
-}
-
-/* Under load, the tries that do not queue can use up request-timeout although no lock is stuck.
- * A query does not queue, and its shard has already waited for the lock. */
-static bool deserves_queueing(const struct run *run)
-{
-    return run_has_met_young_lock(run) && run->strategy != STRATEGY_SEARCH &&
-           replica_now_ms(run->replica) < run_limit_ms(run);
-}
-
-/* Returns how long the next try waits. */
-static uint64_t follow_refusal(const struct run *run)
-{
-    struct executor *executor = run->session->executor;
-    struct forward_tries *tries = &run->session->forwarding->tries;
-    uint64_t now_ms = executor_now_ms(executor);
-    if (run->refusal == CALL_REFUSED) { /* it is tried again by itself */
-        return 0;
-    }
-    tries->was_deferred |= run->refusal == CALL_LATER && run->form == RUN_SHARED && !run->is_read &&
-                           (!run->reported.is_over_budget || run->shares_count == 1);
-    tries->is_heavy |= run->refusal == CALL_LATER && run->form == RUN_SHARED && !run->is_read &&
-                       run->reported.is_over_budget && run->items_count == 1;
-    if (run->refusal == CALL_FROZEN || run->refusal == CALL_MOVED) {
-        forward_restart_timeout(run->session->forwarding,
-                                shards_handover_progress_ms(run->replica, run->refusing_shard));
-    }
-    if (deserves_own_try(run)) {
-        tries->is_alone = tries->is_separate = true;
-        return 0;
-    }
-    if ((now_ms >= run_deadline_ms(run) && !deserves_queueing(run)) || is_stalled(run)) {
-        time_out(run);
-        return 0;
-    }
-    if (is_conflict(run->refusal)) {
-        /* Reserved memory refuses even a LOCK that queues, and each try costs log entries. */
-        const bool backs_off =
-            run->queues && run->refusal == CALL_LOCKED && tries->count >= BACKOFF_TRIES;
-        const uint64_t delay_ms = run_note_conflict(run);
-        return backs_off ? min_u64((now_ms - tries->since_ms) / BACKOFF_DIVISOR + 1, BACKOFF_MS_MAX)
-                         : delay_ms;
-    }
-    tries->was_unsent = run->refusal == CALL_UNSENT && run->refusing_shard < LIMIT_SHARDS;
-    tries->was_frozen = run->refusal == CALL_FROZEN;
-    tries->unsent_shard = run->refusing_shard;
-    tries->unsent_ms = now_ms;
-    executor->forwarder->figures.redirections += run->refusal == CALL_MOVED;
-    return min_u64(tries->count - (run->refusal == CALL_MOVED), DELAY_MS_MAX);
 }
 
 /* ---- Runs ---- */
@@ -286,7 +153,7 @@ static void trim_replies(struct forwarding *forwarding)
 static void count_run(const struct run *run)
 {
     struct forward_figures *figures = &run->session->executor->forwarder->figures;
-    figures->conflicts += is_conflict(run->refusal);
+    figures->conflicts += run_has_conflict(run);
     figures->stale_reads += run->refusal == CALL_STALE;
     figures->lent_pipelines += run->refusal == CALL_DONE && run->is_pipeline && run_is_lent(run);
 }
@@ -310,7 +177,7 @@ static void end_run(struct run *run)
         note_budget(run);
     }
     if (run->refusal != CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
-        delay_ms = follow_refusal(run);
+        delay_ms = run_follow_refusal(run);
     } else if (run->refusal == CALL_DONE && forwarding->tries.count == 1) {
         forwarding->run_limit =
             (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_COMMANDS_MAX);

@@ -71,6 +71,41 @@ UNIT_TEST(forward_faults, a_shard_that_is_down_holds_up_only_its_own_keys)
     forward_lab_close();
 }
 
+/* Returns the number of errors among the replies that arrive in this time. */
+static uint32_t count_errors(struct lab_client *client, uint64_t ms)
+{
+    uint32_t count = 0;
+    shard_lab_run(ms);
+    for (const char *at = lab_client_hear(client, 0); (at = strstr(at, "-CLUSTERDOWN")) != NULL;
+         at++) {
+        count++;
+    }
+    return count;
+}
+
+UNIT_TEST(forward_faults, a_pipeline_waits_only_once_for_a_shard_that_is_down)
+{
+    static const char *const pairs[] = {"GET a;GET b", "INCR a;INCR c", "MGET a b;INCR b"};
+    for (size_t i = 0; i < sizeof(pairs) / sizeof(*pairs); i++) {
+        forward_lab_open(1);
+        struct lab_client *client = shard_lab_client(0);
+        struct lab_node *node = shard_lab_leader(2);
+        const uint64_t timeout_ms = replica_options(node->replica)->request_timeout_ms;
+        lab_crash(node);
+        shard_lab_run(timeout_ms);
+        for (uint32_t pair = 0; pair < 10; pair++) {
+            (void)forward_lab_say(client, pairs[i]);
+        }
+        CU_ASSERT_EQUAL(count_errors(client, 3 * timeout_ms / 2), 10);
+        /* A new command gets its own timeout, and so survives the rest of the outage. */
+        (void)forward_lab_say(client, "GET a");
+        CU_ASSERT_EQUAL(count_errors(client, 100), 0);
+        lab_start(node);
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(client, timeout_ms), "$-1\r\n");
+        forward_lab_close();
+    }
+}
+
 UNIT_TEST(forward_faults, an_undecided_transaction_ends_with_its_origin)
 {
     forward_lab_open(1);
