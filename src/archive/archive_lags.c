@@ -285,11 +285,11 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
             const int64_t from_ms = leg.to_ms - leg.span_ms + later_of(covered_ms, 0) + 1;
             append_range(lags, (struct lag_range){{from_ms, leg.to_ms}, leg.number, HIDDEN_STEPS});
         }
-        /* After a step back, an earlier range of the listing may span this gap. */
+        /* If a clock was set back, an earlier range of quorumctl times may have these times. */
         if (later->point.is_lost) {
             append_range(lags, (struct lag_range){{leg.from_ms + 1, leg.from_ms + leg.span_ms},
                                                   leg.number,
-                                                  "a gap has the same times"});
+                                                  "the clock also showed these times in a gap"});
         }
     }
     for (uint32_t at = 0; leg.has_recorded_step && is_read && at < later->point.count; at++) {

@@ -18,7 +18,7 @@ struct archive_lags {
     struct lag_range {
         struct time_range times;
         uint64_t number;   /* a time counts only if it selects a point before this one */
-        const char *cause; /* NULL: a shard lags, which counts only with several shards */
+        const char *cause; /* as printed; NULL: a clock lags, which matters only with shards */
     } * ranges;            /* in any order */
     uint32_t count;
     uint32_t capacity;
@@ -44,8 +44,9 @@ struct archive_lags {
 /* Call this for each pair of successive points, oldest first. For the newest, later is NULL. */
 void archive_lags_take(struct archive_lags *lags, const struct timed_point *point,
                        const struct timed_point *later);
-/* Call this after each pair. It adds the gaps that a wrong clock has caused, and the steps that the
- * marks hide, because they cancel out or because shard 0 had no slots. Damage is no failure. */
+/* Call this after each pair. It adds the gaps that a wrong clock or a lost log has caused, and the
+ * steps that the marks hide, because they cancel out or because shard 0 had no slots. Damage is no
+ * failure. */
 MUST_CHECK bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
                                       const struct timed_point *point,
                                       const struct timed_point *later);

@@ -259,8 +259,8 @@ static uint64_t lacking_shards(const struct archive_point *point, const struct o
 }
 
 /* Finds the first point with the omitted writes, and whether a wrong clock has kept them out of the
- * chosen one. Without a step in between, one punctual mark after a shard's own write clears its
- * clock. */
+ * chosen one. A shard's clock counts as right if its mark is punctual in the chosen point, or in a
+ * later one that has its omitted write, with no clock step in between. */
 static bool find_complete(struct search *search, const struct omissions *omissions)
 {
     struct archive_moment *moment = search->moment;

@@ -8,8 +8,9 @@
 /* The origin resends the rest of a pipeline each time, so shorter turns would waste its CPU. */
 enum { TURN_LOADS_MIN = 16 };
 
-/* A read of a locked key, or of a slot that is frozen or has moved, is refused and retried. It must
- * not wait for values first, because that time does not count against request-timeout. */
+/* A read of a locked key, or of a slot that is frozen or has moved, is refused and retried. It
+ * skips the disk, because that wait does not count against request-timeout and would prolong each
+ * try. A call that holds locks, or has had its turn at the disk, still waits for its values. */
 static bool will_be_refused(struct replica *replica, const struct waiting_read *read)
 {
     return !read->loads.passes_queue && keyspace_has_stubs(replica->keyspace) &&
@@ -59,7 +60,7 @@ static void wake(struct replica *replica, struct load_wait *wait)
 
 bool call_loads_park(struct replica *replica, struct waiting_read *read)
 {
-    /* The other parts of a call may still need their values. */
+    /* Parts are refused separately. If one will be refused, the others still need their values. */
     const bool has_parts = (read->call.flags & CALL_HAS_PARTS) != 0;
     if (read->is_split || (!has_parts && will_be_refused(replica, read)) ||
         !entry_values_await(replica, &read->call, read->is_lone, &read->loads, NULL)) {

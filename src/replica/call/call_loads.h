@@ -20,7 +20,7 @@ struct waiting_read {
     bool has_run;             /* that query, at the last look at it */
     struct load_wait loads;
     uint64_t cold_ms;  /* when it began to wait for values; 0: it has not */
-    bool is_split;     /* the origin must resend its parts singly, to queue for the disk */
+    bool is_split;     /* the origin must resend its parts singly: they queue or are refused */
     bool is_lone;      /* it needs so few cold values that they may pass the queue */
     bool is_shortened; /* the origin must resend the later commands, which need further loads */
     size_t size;

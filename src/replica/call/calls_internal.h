@@ -189,7 +189,7 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
 /* The same for the slots alone. */
 bool call_gate_admits_slots(struct replica *replica, const struct call *call,
                             struct call_answer *answer);
-/* The same for the slots and locks alone. It reads no value. */
+/* Checks only the slots and conflicting locks, and so needs no cold value. */
 bool call_gate_admits_keys(struct replica *replica, const struct call *call,
                            struct call_answer *answer);
 /* Whether the values of a LOCK's share, or of a RUN that may not fail in part, follow the rules of
