@@ -258,6 +258,16 @@ static uint64_t lacking_shards(const struct archive_point *point, const struct o
     return shards;
 }
 
+/* A shard that the point omits is neither late nor punctual. */
+static uint64_t find_late_shards(const struct timed_point *timed)
+{
+    uint64_t shards = 0;
+    for (uint32_t i = 0; i < timed->point.count; i++) {
+        shards |= (uint64_t)timed_point_is_late(timed, i) << timed->point.parts[i].group.number;
+    }
+    return shards;
+}
+
 /* Finds the first point with the omitted writes, and whether a wrong clock has kept them out of the
  * chosen one. A shard's clock counts as right if its mark is punctual in the chosen point, or in a
  * later one that has its omitted write, with no clock step in between. */
@@ -281,7 +291,6 @@ static bool find_complete(struct search *search, const struct omissions *omissio
         const uint64_t lacking = lacking_shards(&points.current, omissions);
         const bool is_complete = lacking == 0;
         struct timed_point next = {.point = points.current};
-        uint64_t punctual = 0;
         /* As in archive_lags.c, only the difference between neighbours is a step. Those of version
          * 0.4.0 are skipped, because each would need its log. */
         if (is_complete || next.point.parts[0].mark.time.is_known) {
@@ -289,13 +298,12 @@ static bool find_complete(struct search *search, const struct omissions *omissio
             has_step |=
                 next.point.number > last.point.number && timed_point_step(&last, &next) != 0;
             last = next.point.number > last.point.number ? next : last;
-            punctual = timed_point_punctual_shards(&next);
-            lagging &= has_step ? UINT64_MAX : lacking | ~punctual;
+            lagging &= has_step ? UINT64_MAX : lacking | ~timed_point_punctual_shards(&next);
         }
         if (is_complete) {
             moment->complete = count++ == 0 ? next : moment->complete;
             if (has_step) {
-                lagging |= count == 1 ? omissions->shards & ~punctual : 0;
+                lagging |= count == 1 ? omissions->shards & find_late_shards(&next) : 0;
                 break;
             }
         }

@@ -225,12 +225,28 @@ static bool advance_to_time(struct walking *walking)
            advance_to_key(walking, walk->until_ms, true);
 }
 
+/* A point may be slightly earlier than the one before it, without a step. So a time just before
+ * the oldest point may still have a point. */
+static bool advance_over_first(struct walking *walking)
+{
+    const struct archive_point *last = &walking->last.point;
+    const int64_t until_ms = walking->walk->until_ms;
+    bool is_read = true;
+    for (int64_t key_ms = 0; is_read && key_ms < last->time_ms && until_ms < last->clock_ms &&
+                             last->clock_ms <= until_ms + LOG_TIME_STEP_MS;) {
+        key_ms = last->time_ms;
+        is_read = advance_to_key(walking, key_ms + 1, false);
+    }
+    return is_read;
+}
+
 bool archive_timeline_walk(const struct archive_walk *walk)
 {
     struct walking walking = {.walk = walk};
-    const bool is_read = advance_to_key(&walking, walk->kept_from_ms, false) &&
-                         (walk->until_ms == 0 || advance_to_time(&walking)) &&
-                         advance_over_steps(&walking, walk->until_ms, INT64_MAX);
+    const bool is_read =
+        advance_to_key(&walking, walk->kept_from_ms, false) &&
+        (walk->until_ms == 0 || (advance_over_first(&walking) && advance_to_time(&walking))) &&
+        advance_over_steps(&walking, walk->until_ms, INT64_MAX);
     /* Without the newest point, the last one that was read would pass for it. */
     const bool needs_newest = walk->until_ms > walking.last.point.clock_ms;
     if (!is_read || !advance_to_key(&walking, INT64_MAX, needs_newest)) {

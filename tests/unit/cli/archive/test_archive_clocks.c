@@ -295,6 +295,44 @@ UNIT_TEST(archive_clocks, a_write_of_an_omitted_shard_does_not_prolong_the_lag_o
     end();
 }
 
+/* Shard 1 is punctual in its last point. Its later write does not count as complete until the
+ * clock of shard 0 has been set. */
+UNIT_TEST(archive_clocks, a_step_does_not_make_a_removed_shard_late)
+{
+    begin();
+    has_writes = true;
+    for (int i = 0; i < 6; i++) {
+        shards[0].clock_error_ms = i < 4 ? 0 : 600;
+        shards[1].stamp_error_ms = shards[1].clock_error_ms = i == 2 ? -990 : i == 3 ? -1980 : 0;
+        run_shards(SHARDS, 1);
+    }
+    for (uint32_t i = 2; i < count; i++) {
+        points[i].count = 1;
+    }
+    put_logs();
+    const int64_t time_ms = points[1].clock_ms + 30;
+    CU_ASSERT_FALSE(is_listed(list_times(), "  ambiguous", time_ms));
+    CU_ASSERT_FALSE(is_refused(time_ms));
+    end();
+}
+
+/* The second point is 300 ms earlier than the first, and a merge has put both into one manifest. */
+UNIT_TEST(archive_clocks, a_point_that_is_slightly_earlier_than_the_oldest_one_is_found)
+{
+    begin();
+    for (int i = 0; i < 5; i++) {
+        for (struct shard *shard = shards; shard < shards + SHARDS; shard++) {
+            shard->stamp_error_ms = shard->clock_error_ms = i == 0 ? 1300 : 0;
+        }
+        run_shards(SHARDS, 1);
+    }
+    put_logs();
+    CU_ASSERT(archive_points_put(&archive, points, count));
+    CU_ASSERT_FALSE(is_refused(points[0].clock_ms - 100));
+    CU_ASSERT(is_refused(points[0].clock_ms - 400));
+    end();
+}
+
 UNIT_TEST(archive_clocks, times_finds_the_last_write_before_a_step_back_despite_a_gap)
 {
     begin();
