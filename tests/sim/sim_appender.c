@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "linear/serial.h"
 #include "sim/lab_excuse.h"
+#include "sim/sim_route.h"
 #include "wire/reply_reader.h"
 
 enum {
@@ -324,12 +325,15 @@ static void put_steps(struct sim_appender *appender, const struct sim_item *item
     bool is_nested = item->form == SIM_MULTI_CHASE;
     bool is_valid = !is_answered || item->form == SIM_SINGLE ||
                     reply_take(&reply).count == (is_nested ? 2 : item->steps_count);
-    bool is_unknown = appender->asker.answers[item->answer].outcome == SIM_MAYBE;
+    const struct sim_answer *answer = &appender->asker.answers[item->answer];
+    bool is_unknown = answer->outcome == SIM_MAYBE;
     uint64_t pointer = 0;
     for (uint32_t i = 0; is_valid && i < item->steps_count; i++) {
         struct sim_step step = item->steps[i];
         if (is_answered && is_nested && i == 1 &&
-            lab_excuse(EXCUSE_REFUSED_SCRIPT, sim_line_begins(reply, "-DISKFULL "))) {
+            (lab_excuse(EXCUSE_REFUSED_SCRIPT, sim_line_begins(reply, "-DISKFULL ")) ||
+             lab_excuse(EXCUSE_SECOND_SHARD,
+                        answer->was_local && sim_route_is_unreached_key(reply)))) {
             break; /* The checker rejects any value that the script has appended nevertheless. */
         }
         if (is_unknown && is_nested && i == 1) { /* A full disk can refuse the script alone. */

@@ -15,6 +15,7 @@ static void on_reply(struct sim_line *line, uint32_t tag, struct slice reply)
     struct sim_answer *answer = &asker->answers[tag];
     answer->outcome = SIM_DONE;
     answer->end = 2 * line->sim->replies;
+    answer->was_local = sim_route_is_local(&line->client);
     buf_append_slice(&answer->reply, reply);
     if (reply.bytes[0] == '-' && !sim_line_begins(reply, "-ERR no such key") &&
         !sim_line_begins(reply, "-DONE ") && (asker->expects == NULL || !asker->expects(reply))) {

@@ -10,7 +10,8 @@ enum sim_outcome { SIM_DONE, SIM_NOT_DONE, SIM_MAYBE };
 
 struct sim_answer {
     enum sim_outcome outcome;
-    uint64_t end; /* in the time of sim_asker.begin */
+    uint64_t end;   /* in the time of sim_asker.begin */
+    bool was_local; /* sim_route_is_local, at the time of the reply */
     struct buf reply;
 };
 

@@ -11,6 +11,7 @@
 #include "replica/shard/shards.h"
 #include "sim/lab_excuse.h"
 #include "sim/lab_shards.h"
+#include "wire/reply_reader.h"
 
 const char *sim_route_tag(const struct sim *sim, uint32_t tag)
 {
@@ -54,15 +55,22 @@ static bool has_dropped_data(const struct lab_node *node, const char *error)
            strstr(error, "-CLUSTERDOWN This node has lost its state") == error;
 }
 
-/* Whether the command went into its node's log before the cluster had a second shard. */
-static bool has_met_second_shard(const struct lab_client *client, const char *error)
+bool sim_route_is_local(const struct lab_client *client)
 {
-    const bool is_of_script =
-        strstr(error, "-TRYAGAIN The script needs a key of another shard") == error ||
-        strstr(error, "-TRYAGAIN A transaction across shards holds a key that the script") == error;
-    return strstr(error, "-TRYAGAIN this command was taken just before the cluster got") == error ||
-           (is_of_script && client->is_plain && client->session != NULL &&
-            client->session->forwarding->has_local);
+    return client->is_plain && client->session != NULL && client->session->forwarding->has_local;
+}
+
+bool sim_route_is_unreached_key(struct slice reply)
+{
+    return reply_is_error(reply, "TRYAGAIN The script needs a key of another shard") ||
+           reply_is_error(reply,
+                          "TRYAGAIN A transaction across shards holds a key that the script");
+}
+
+static bool has_met_second_shard(const struct lab_client *client, struct slice reply)
+{
+    return reply_is_error(reply, "TRYAGAIN this command was taken just before the cluster got") ||
+           (sim_route_is_unreached_key(reply) && sim_route_is_local(client));
 }
 
 bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
@@ -74,7 +82,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         return false;
     }
     (void)snprintf(text, sizeof(text), "%.*s", (int)reply.size, (const char *)reply.bytes);
-    if (lab_excuse(EXCUSE_SECOND_SHARD, has_met_second_shard(client, text))) {
+    if (lab_excuse(EXCUSE_SECOND_SHARD, has_met_second_shard(client, reply))) {
         return true;
     }
     /* The second error is that for a change of definitions, such as FT.CREATE. */

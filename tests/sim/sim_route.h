@@ -24,6 +24,11 @@ bool sim_route_draw_plain(struct sim *sim);
 bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
                           struct lab_node **moved_to);
 
+/* Whether a plain client's command went into its node's log before the cluster had a second shard.
+ * A script of that command cannot reach the other shards, and may get one of these errors. */
+bool sim_route_is_local(const struct lab_client *client);
+bool sim_route_is_unreached_key(struct slice reply);
+
 /* A cluster client's command is forwarded too if it meets a shared lock. */
 bool sim_route_is_forwarded(const struct lab_client *client);
 /* By how much a command has waited too long. A forwarded one counts from the reply before it, and
