@@ -56,7 +56,7 @@ bool search_task_run(struct search_task *task, uint64_t end_us)
 bool search_site_want(const struct search_site *site, const struct item *item, enum load_rank rank,
                       struct value_wait *wait)
 {
-    *wait = (struct value_wait){keyspace_want(site->keyspace, 0, item, rank) != WANTED_IS_THERE,
+    *wait = (struct value_wait){keyspace_await(site->keyspace, 0, item, rank) != WANTED_IS_THERE,
                                 keyspace_arrivals(site->keyspace)};
     return !wait->is_waiting;
 }

@@ -498,6 +498,17 @@ enum wanted keyspace_want(struct keyspace *keyspace, uint32_t database, const st
                                                                                : WANTED_LATER;
 }
 
+enum wanted keyspace_await(struct keyspace *keyspace, uint32_t database, const struct item *item,
+                           enum load_rank rank)
+{
+    uint64_t *awaited = &keyspace->cold.awaited_hash;
+    if (item != NULL && (item_is_stub(item) || *awaited != 0)) {
+        const uint64_t hash = dict_hash(&keyspace->databases[database].dict, item_key(item));
+        *awaited = item_is_stub(item) ? hash : *awaited == hash ? 0 : *awaited;
+    }
+    return keyspace_want(keyspace, database, item, rank);
+}
+
 enum wanted keyspace_want_whole(struct keyspace *keyspace, uint32_t database,
                                 const struct item *item, enum load_rank rank)
 {

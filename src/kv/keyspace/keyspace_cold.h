@@ -59,6 +59,11 @@ bool keyspace_has_stubs(const struct keyspace *keyspace);
 enum wanted keyspace_want(struct keyspace *keyspace, uint32_t database, const struct item *item,
                           enum load_rank rank);
 
+/* As keyspace_want, for work that runs only between entries. No entry drops the value of the last
+ * such call, because a busy log could otherwise do so after each of its loads. */
+enum wanted keyspace_await(struct keyspace *keyspace, uint32_t database, const struct item *item,
+                           enum load_rank rank);
+
 /* As keyspace_want, for a caller that copies the whole value. It also orders the cold parts of
  * a stream, if they fit into the cache together. */
 enum wanted keyspace_want_whole(struct keyspace *keyspace, uint32_t database,

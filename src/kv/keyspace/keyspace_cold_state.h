@@ -34,6 +34,7 @@ struct cold_state {
     uint64_t traffic_bytes; /* keyspace_traffic_bytes */
     uint64_t written_bytes; /* by the running entry */
     uint64_t newest_hash;   /* of the key whose value was loaded last */
+    uint64_t awaited_hash;  /* of the key that keyspace_await waits for; 0: none */
     uint64_t arrivals;
     uint64_t coolings;
     uint64_t lookups;

@@ -156,15 +156,21 @@ static int compare_merits(const void *a, const void *b)
     return merit_a < merit_b ? 1 : merit_a > merit_b ? -1 : 0;
 }
 
-/* An entry that copies one value many times would otherwise load it again for each copy. */
-static bool may_be_source(const struct cold_state *cold, struct database *database,
-                          const struct item *item)
+/* An entry keeps the value of keyspace_await. It also keeps the value that was loaded last, because
+ * it may be copying that one many times. */
+static bool is_in_demand(const struct cold_state *cold, struct database *database,
+                         const struct item *item)
 {
-    return cold->written_bytes > 0 && item_value_memory(item) <= cold->bytes_max &&
-           dict_hash(&database->dict, item_key(item)) == cold->newest_hash;
+    const bool may_be_source =
+        cold->written_bytes > 0 && item_value_memory(item) <= cold->bytes_max;
+    if (!may_be_source && cold->awaited_hash == 0) {
+        return false;
+    }
+    const uint64_t hash = dict_hash(&database->dict, item_key(item));
+    return hash == cold->awaited_hash || (may_be_source && hash == cold->newest_hash);
 }
 
-static void sweep_step(struct keyspace *keyspace, bool spares_source)
+static void sweep_step(struct keyspace *keyspace, bool is_in_entry)
 {
     struct cold_state *cold = &keyspace->cold;
     struct database *database = &keyspace->databases[cold->database];
@@ -184,7 +190,7 @@ static void sweep_step(struct keyspace *keyspace, bool spares_source)
             }
             if (item_has_flag(item, ITEM_IS_NEW)) {
                 item_set_flag(item, ITEM_IS_NEW, false);
-            } else if (spares_source && may_be_source(cold, database, item)) {
+            } else if (is_in_entry && is_in_demand(cold, database, item)) {
                 cold->idle_rounds = 0; /* Housekeeping can still drop it. */
             } else if (is_saved(keyspace, database, item)) {
                 sample[count++] = (struct candidate){item, merit_of(keyspace, item)};
@@ -228,7 +234,7 @@ static bool is_over_limit(const struct keyspace *keyspace, const struct cold_fig
     return bytes > (cold->bytes_max == 0 ? 0 : max_u64(cold->bytes_max, held));
 }
 
-static bool drop_some(struct keyspace *keyspace, bool spares_source)
+static bool drop_some(struct keyspace *keyspace, bool is_in_entry)
 {
     struct cold_state *cold = &keyspace->cold;
     cold->loaded_bytes = 0;
@@ -241,7 +247,7 @@ static bool drop_some(struct keyspace *keyspace, bool spares_source)
     if (prefers_parts && cold_drop_parts(keyspace)) {
         cold->idle_rounds = 0;
     } else {
-        sweep_step(keyspace, spares_source);
+        sweep_step(keyspace, is_in_entry);
     }
     return true;
 }

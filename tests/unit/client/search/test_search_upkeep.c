@@ -62,6 +62,42 @@ UNIT_TEST(search_upkeep, both_ends_of_a_move_pause_under_many_indexes)
     shard_lab_close();
 }
 
+/* Each script pauses for a value, and then drops all that has arrived meanwhile. */
+UNIT_TEST(search_upkeep, an_index_gets_its_cold_value_between_writes_that_fill_the_cache)
+{
+    enum { WRITERS = 3 };
+    static struct lab_client writers[WRITERS];
+    uint32_t sent[WRITERS] = {0};
+    shard_lab_open(1, 1);
+    struct lab_node *node = shard_lab_leader(0);
+    shard_lab_expect(0, "CONFIG SET json-and-search yes", "+OK");
+    node->replica->options.memory.value_bytes_max = 1;
+    ask_each("HSET doc:", 4, "n 1 text some-text-that-is-long-enough");
+    ask_each("SETRANGE cold:", 4, "999 x");
+    shard_lab_run(1000);
+    node->rows.delay_ms = 20;
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        lab_client_open(&writers[i], node, NULL);
+    }
+    lab_client_say(shard_lab_client(0), "FT.CREATE i PREFIX 1 doc: SCHEMA n NUMERIC");
+    lab_client_say(shard_lab_client(0), "FT.SEARCH i * LIMIT 0 0");
+    for (uint32_t ms = 0; ms < 3000; ms++) {
+        const uint32_t i = ms % WRITERS;
+        if (writers[i].replies_count == sent[i]) {
+            sent[i]++;
+            lab_client_say(&writers[i], "EVAL for\ti=0,3\tdo\tredis.call('BITCOUNT','cold:'..i)end"
+                                        "\tredis.call('INCR','n') 0");
+        }
+        shard_lab_run(1);
+    }
+    EXPECT_TEXT(lab_client_hear(shard_lab_client(0), 0), "+OK\r\n*1\r\n:4\r\n");
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        CU_ASSERT(sent[i] > 3 && sent[i] < 100);
+        lab_client_deinit(&writers[i]);
+    }
+    shard_lab_close();
+}
+
 UNIT_TEST(search_upkeep, an_index_that_an_old_shard_cannot_use_is_refused)
 {
     forward_lab_open_at(5);
