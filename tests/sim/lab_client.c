@@ -237,7 +237,9 @@ void lab_clients_serve(struct lab_node *node)
          link != &node->lab->clients && !node->lab->options.has_many_clients; link = link->next) {
         struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
         client->has_second_run |= !client->has_forwarded && client->session->forwarding->count > 0;
-        if (client->node == node && replica_is_paused(node->replica)) {
+        const bool awaits_row =
+            node->rows.count > 0 && load_wait_is_parked(&client->session->cold.loads);
+        if (client->node == node && (awaits_row || replica_is_paused(node->replica))) {
             client->loaded_ms = max_u64(client->loaded_ms, client->session->cold.since_ms);
         }
         if (blocked_is_parked(client->session)) {

@@ -36,7 +36,7 @@ struct lab_client {
     bool has_forwarded;  /* some command was being forwarded when its newest one was taken */
     bool has_second_run; /* that was not so, but the command has met a lock and become a call */
     uint64_t blocked_ms; /* the last time that it was waiting for an element */
-    uint64_t loaded_ms;  /* by its node: when a read got its value and then met a long command */
+    uint64_t loaded_ms;  /* by its node: when the disk restarted the timeout of a read */
 };
 
 /* Connects to a node that is up. hooks may be NULL. The lab closes what is left at its end. */
