@@ -162,6 +162,18 @@ bool sim_world_has_leaders(struct sim_world *world)
     return has_all;
 }
 
+/* A node refuses new commands until each shard that it has heard of has reported the new level. */
+static bool knows_all_upgraded(const struct replica *replica)
+{
+    bool knows = shard_identity_all_at_level_5(replica);
+    for (uint32_t i = 0; knows && i < LIMIT_SHARDS; i++) {
+        const struct shard_status *status = shards_status(replica, i);
+        knows =
+            status == NULL || i == shards_state(replica)->number || status->level == LEVEL_LATEST;
+    }
+    return knows;
+}
+
 bool sim_world_is_upgraded(struct sim_world *world)
 {
     const struct shard_catalog *catalog = sim_world_catalog(world);
@@ -184,7 +196,7 @@ bool sim_world_is_upgraded(struct sim_world *world)
             const bool serves =
                 is_listed || (replica != NULL && shards_state(replica)->standing == SHARD_MEMBER);
             is_upgraded &= lab_level(&lab->nodes[n]) == LEVEL_LATEST &&
-                           (!serves || (replica != NULL && shard_identity_all_at_level_5(replica)));
+                           (!serves || (replica != NULL && knows_all_upgraded(replica)));
         }
     }
     return is_upgraded;
