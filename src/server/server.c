@@ -352,6 +352,7 @@ int server_run(struct config *config, int argc, char *const *argv)
     }
     (void)signal(SIGPIPE, SIG_IGN);
     sqlite_library_configure();
+    sqlite_library_guard_forks();
     server.reload = config_reload_create(argc, argv, environ, config);
     init_identity(&server);
     logger_log(LOGGER_NOTICE, "Quorum %s, node %s, data in %s, process %d", version_text(),

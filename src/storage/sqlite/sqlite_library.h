@@ -6,4 +6,8 @@
  * no pages in advance. Without effect once a file was opened. */
 void sqlite_library_configure(void);
 
+/* Makes each fork wait until no other thread holds one of SQLite's global mutexes. The child has no
+ * such thread, and so would wait for that mutex forever. Call it once, after the function above. */
+void sqlite_library_guard_forks(void);
+
 #endif
