@@ -14,6 +14,7 @@
 #include "client/executor_internal.h"
 #include "kv/keyspace/keyspace_compact.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/log_debt.h"
 #include "sim/lab_client.h"
 #include "sim/lab_host.h"
@@ -229,7 +230,11 @@ uint64_t lab_heavy_ms(const struct lab_node *node)
 static void note_heavy(struct lab_node *node)
 {
     uint64_t heavy_ms = lab_heavy_ms(node);
-    if (node->applied_before < node->replica->applied_index || replica_is_paused(node->replica)) {
+    const bool awaits_save = node->replica->applied_index < node->replica->commit_index &&
+                             node->state.operations_count > 0 &&
+                             cold_limit_holds_apply(node->replica);
+    if (node->applied_before < node->replica->applied_index || replica_is_paused(node->replica) ||
+        awaits_save) {
         node->applied_ms = node->lab->now_ms;
     }
     node->is_ending_turn = false;
