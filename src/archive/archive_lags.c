@@ -285,7 +285,7 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
             const int64_t from_ms = leg.to_ms - leg.span_ms + later_of(covered_ms, 0) + 1;
             append_range(lags, (struct lag_range){{from_ms, leg.to_ms}, leg.number, HIDDEN_STEPS});
         }
-        /* If a clock was set back, an earlier range of quorumctl times may have these times. */
+        /* If a clock was set back, this gap may lie in a range that is listed as restorable. */
         if (later->point.is_lost) {
             append_range(lags, (struct lag_range){{leg.from_ms + 1, leg.from_ms + leg.span_ms},
                                                   leg.number,

@@ -225,8 +225,8 @@ static bool advance_to_time(struct walking *walking)
            advance_to_key(walking, walk->until_ms, true);
 }
 
-/* A point may be slightly earlier than the one before it, without a step. So a time just before
- * the oldest point may still have a point. */
+/* A point's time may be up to LOG_TIME_STEP_MS before its predecessor's without counting as a step.
+ * So if the sought time is just before the first point, this visits the next points too. */
 static bool advance_over_first(struct walking *walking)
 {
     const struct archive_point *last = &walking->last.point;

@@ -59,7 +59,8 @@ static bool waits_in_vain(const struct run *run)
         replica_now_ms(run->replica) - forward_item_at(run->session->forwarding, 0)->taken_ms;
     return find_stalled_shard(run) != SHARD_NONE ||
            ((find_unreached_shard(run) & find_down_shards(run)) != 0 &&
-            queued_ms >= replica_options(run->replica)->request_timeout_ms);
+            queued_ms >= replica_options(run->replica)->request_timeout_ms &&
+            calls_is_shard_down(run->replica, run->refusing_shard));
 }
 
 static void time_out(const struct run *run)

@@ -59,8 +59,9 @@ bool keyspace_has_stubs(const struct keyspace *keyspace);
 enum wanted keyspace_want(struct keyspace *keyspace, uint32_t database, const struct item *item,
                           enum load_rank rank);
 
-/* As keyspace_want, for work that runs only between entries. No entry drops the value of the last
- * such call, because a busy log could otherwise do so after each of its loads. */
+/* As keyspace_want, for work that runs only between entries. Entries keep the cold value that was
+ * last requested here, until a call finds it loaded. Otherwise a busy log could drop it each time
+ * before the caller runs. */
 enum wanted keyspace_await(struct keyspace *keyspace, uint32_t database, const struct item *item,
                            enum load_rank rank);
 

@@ -1,6 +1,8 @@
 /* test_forward_long.c -- forwarded commands that run for longer than request-timeout. */
 #include <stdio.h>
 
+#include "client/forward/forward.h"
+#include "client/session_internal.h"
 #include "lib/unit.h"
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
@@ -158,6 +160,21 @@ UNIT_TEST(forward_long, a_long_script_does_not_extend_the_wait_for_a_shard_that_
     expect_error(&other, "-CLUSTERDOWN");
     lab_client_say(&other, "MSET c 1 a 1");
     expect_error(&other, "-CLUSTERDOWN");
+    lab_client_deinit(&other);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_long, a_command_waits_for_a_long_script_on_a_shard_that_was_just_down)
+{
+    open_slow(1);
+    struct lab_client other = {0};
+    lab_client_open(&other, shard_lab_leader(0), NULL);
+    (void)begin_endless("EVAL " ENDLESS " 1 c");
+    lab_client_say(&other, "GET c");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 2 * (uint64_t)TIMEOUT_MS), "");
+    other.session->forwarding->down_shards = 1 << 1; /* as if an earlier command had timed out */
+    other.session->forwarding->down_ms = shard_lab_leader(0)->replica->now_ms;
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, TIMEOUT_MS), "");
     lab_client_deinit(&other);
     shard_lab_close();
 }
