@@ -224,7 +224,7 @@ void blocked_leave(struct session *session)
     buf_deinit(&client->settled);
     mem_free(client);
     session->blocked = NULL;
-    session->followers->since_ms = executor_now_ms(session->executor);
+    followers_restart_timeout(session->followers, executor_now_ms(session->executor));
     if (session->requests_count > 1) {
         session_resume_later(session);
     }

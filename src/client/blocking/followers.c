@@ -123,7 +123,7 @@ void followers_note_read(struct session *session)
 void followers_note_read_ended(struct session *session)
 {
     session->followers->reads_count--;
-    session->followers->since_ms = executor_now_ms(session->executor);
+    followers_restart_timeout(session->followers, executor_now_ms(session->executor));
 }
 
 void followers_note_tried(struct session *session, bool is_served)
@@ -131,7 +131,7 @@ void followers_note_tried(struct session *session, bool is_served)
     struct followers *followers = session->followers;
     followers->tries_count--;
     followers->window += is_served && followers->window < WINDOW_MAX;
-    followers->since_ms = executor_now_ms(session->executor);
+    followers_restart_timeout(followers, executor_now_ms(session->executor));
     if (followers_are_held(followers)) {
         session_resume_later(session);
     }
@@ -264,7 +264,7 @@ bool followers_send(struct session *session)
     }
     if (followers->is_stalled) { /* as for any stalled command, the timeout begins afterwards */
         followers->is_stalled = false;
-        followers->since_ms = executor_now_ms(session->executor);
+        followers_restart_timeout(followers, executor_now_ms(session->executor));
     }
     if (buf_size(&followers->passed_over) > 0) {
         buf_append_slice(&followers->passed_over, buf_slice(&followers->held));

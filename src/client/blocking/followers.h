@@ -42,6 +42,7 @@ struct followers {
     uint32_t window;        /* no write follows this many tries */
     bool is_stalled;        /* kept writes wait for the end of a pause, or for room */
     uint64_t since_ms;      /* from when the timeout of the oldest blocking command counts */
+    uint64_t resumed_ms;    /* the same, but a command that is taken later does not advance it */
     uint64_t round;         /* joined when a wait last ended without an entry; 0: none */
     uint64_t round_writes;  /* the session's writes that were answered then */
     struct buf passed_over; /* writes that came back since the last sending */
@@ -55,6 +56,12 @@ void followers_deinit(struct followers *followers);
 static inline bool followers_are_held(const struct followers *followers)
 {
     return buf_size(&followers->passed_over) > 0 || buf_size(&followers->held) > 0;
+}
+
+/* A blocking command or a stall has ended, so the timeouts of the commands after it begin. */
+static inline void followers_restart_timeout(struct followers *followers, uint64_t now_ms)
+{
+    followers->since_ms = followers->resumed_ms = now_ms;
 }
 
 /* Whether the next command comes after one that may still block. */

@@ -67,7 +67,7 @@ static bool try_read(struct session *session, const struct request *request,
     }
     /* A read after a blocking command counts from the end of that command. */
     due_reads_begin(replica, &session->due,
-                    max_u64(request->taken_ms, session->followers->since_ms), is_local);
+                    max_u64(request->taken_ms, session->followers->resumed_ms), is_local);
     executor_run_as(executor, context, manner);
     for (uint32_t i = 1; request->notes_keys && i < context->arguments_count; i++) {
         (void)keyspace_peek(context->keyspace, context->database, context->arguments[i]);
@@ -402,6 +402,11 @@ static bool resume_queue(struct session *session)
     }
     uint64_t since_ms = session->transaction->queued_watches > 0 ? session->transaction->queued_ms
                                                                  : session->followers->since_ms;
+    struct request first;
+    if (session_peek(session, &first) && first.kind == REQUEST_READ && !first.may_block) {
+        /* A command that was taken after this read must not extend its timeout. */
+        since_ms = min_u64(since_ms, max_u64(first.taken_ms, session->followers->resumed_ms));
+    }
     cold_reads_note_progress(session);
     since_ms = max_u64(since_ms, session->cold.since_ms);
     since_ms = max_u64(since_ms, max_u64(session->due.since_ms, session->queries.waited_ms));
