@@ -49,6 +49,12 @@ static bool gives_up(enum drain_mode mode)
     return mode == DRAIN_GIVE_UP || mode == DRAIN_ABANDON;
 }
 
+/* A request's timeout counts from its arrival, or from the end of a blocking command before it. */
+static uint64_t timeout_start_ms(const struct session *session, const struct request *request)
+{
+    return max_u64(request->taken_ms, session->followers->resumed_ms);
+}
+
 /* Runs the handler of a read. False: it has seen a key that is due, and its reply is void. */
 static bool try_read(struct session *session, const struct request *request,
                      struct command_context *context, enum drain_mode mode)
@@ -65,9 +71,7 @@ static bool try_read(struct session *session, const struct request *request,
         executor_run_as(executor, context, manner);
         return true;
     }
-    /* A read after a blocking command counts from the end of that command. */
-    due_reads_begin(replica, &session->due,
-                    max_u64(request->taken_ms, session->followers->resumed_ms), is_local);
+    due_reads_begin(replica, &session->due, timeout_start_ms(session, request), is_local);
     executor_run_as(executor, context, manner);
     for (uint32_t i = 1; request->notes_keys && i < context->arguments_count; i++) {
         (void)keyspace_peek(context->keyspace, context->database, context->arguments[i]);
@@ -400,13 +404,9 @@ static bool resume_queue(struct session *session)
         executor_drain(session, DRAIN_READY);
         return true;
     }
-    uint64_t since_ms = session->transaction->queued_watches > 0 ? session->transaction->queued_ms
-                                                                 : session->followers->since_ms;
     struct request first;
-    if (session_peek(session, &first) && first.kind == REQUEST_READ && !first.may_block) {
-        /* A command that was taken after this read must not extend its timeout. */
-        since_ms = min_u64(since_ms, max_u64(first.taken_ms, session->followers->resumed_ms));
-    }
+    uint64_t since_ms = session_peek(session, &first) ? timeout_start_ms(session, &first)
+                                                      : session->followers->since_ms;
     cold_reads_note_progress(session);
     since_ms = max_u64(since_ms, session->cold.since_ms);
     since_ms = max_u64(since_ms, max_u64(session->due.since_ms, session->queries.waited_ms));

@@ -431,6 +431,27 @@ UNIT_TEST(resting, reads_end_on_a_node_that_is_cut_off)
     close_three();
 }
 
+/* The client has not written before, so only the read itself can tell when its timeout began. */
+UNIT_TEST(resting, a_read_that_is_woken_during_a_script_waits_for_its_whole_timeout)
+{
+    enum { TIMEOUT_MS = 100 };
+    struct lab_node *node = open_three();
+    SET_OPTION(node->replica, request_timeout_ms, TIMEOUT_MS);
+    lab_run_for(&lab, TIMEOUT_MS);
+    lab.network.lost_type = PEER_FRAME_HEARTBEAT_REPLY; /* The script begins before any read. */
+    lab_client_say(&client, "GET k");
+    eval("EVAL", "while true do end");
+    lab_client_say(&other, "GET k");
+    const uint64_t due_ms = lab.now_ms + TIMEOUT_MS;
+    while (!replica_is_paused(node->replica)) {
+        lab_run_for(&lab, 1);
+    }
+    session_resume_later(other.session);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, due_ms - lab.now_ms - 10), "");
+    CU_ASSERT_EQUAL(lab_client_hear(&other, 20)[0], '-');
+    close_three();
+}
+
 /* A follower's script waits for a permit that the others have dropped from their logs, and the
  * snapshots that it fetches instead fail, also at the last step before they are installed. */
 UNIT_TEST(resting, a_node_whose_script_waits_fetches_again_after_a_failure)
