@@ -258,16 +258,6 @@ static uint64_t lacking_shards(const struct archive_point *point, const struct o
     return shards;
 }
 
-/* A shard that the point omits is neither late nor punctual. */
-static uint64_t find_late_shards(const struct timed_point *timed)
-{
-    uint64_t shards = 0;
-    for (uint32_t i = 0; i < timed->point.count; i++) {
-        shards |= (uint64_t)timed_point_is_late(timed, i) << timed->point.parts[i].group.number;
-    }
-    return shards;
-}
-
 /* Finds the first point with the omitted writes, and whether a wrong clock has kept them out of the
  * chosen one. A shard's clock counts as right if its mark is punctual in the chosen point, or in a
  * later one that has its omitted write, with no clock step in between. */
@@ -303,7 +293,7 @@ static bool find_complete(struct search *search, const struct omissions *omissio
         if (is_complete) {
             moment->complete = count++ == 0 ? next : moment->complete;
             if (has_step) {
-                lagging |= count == 1 ? omissions->shards & find_late_shards(&next) : 0;
+                lagging |= count == 1 ? omissions->shards & timed_point_late_shards(&next) : 0;
                 break;
             }
         }

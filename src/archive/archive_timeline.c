@@ -59,15 +59,25 @@ int64_t archive_point_read_time(struct archive *archive, const struct archive_po
     return timed_point_read(archive, &timed) ? timed.point.clock_ms : point->time_ms;
 }
 
-uint64_t timed_point_punctual_shards(const struct timed_point *timed)
+static uint64_t select_shards(const struct timed_point *timed, bool is_late)
 {
     uint64_t shards = 0;
     for (uint32_t i = 0; i < timed->point.count; i++) {
-        if (!timed_point_is_late(timed, i)) {
+        if (timed_point_is_late(timed, i) == is_late) {
             shards |= UINT64_C(1) << timed->point.parts[i].group.number;
         }
     }
     return shards;
+}
+
+uint64_t timed_point_late_shards(const struct timed_point *timed)
+{
+    return select_shards(timed, true);
+}
+
+uint64_t timed_point_punctual_shards(const struct timed_point *timed)
+{
+    return select_shards(timed, false);
 }
 
 int64_t timed_point_step(const struct timed_point *point, const struct timed_point *later)

@@ -38,7 +38,9 @@ static inline bool timed_point_is_late(const struct timed_point *timed, uint32_t
            timed->point.clock_ms - log_time_now(&timed->marks[at]) > LOG_TIME_STEP_MS;
 }
 
-/* Returns a bit for each shard that has a part whose mark is not late. */
+/* These return a bit for each shard whose mark is late, or is not. A shard that the point omits is
+ * in neither set. */
+uint64_t timed_point_late_shards(const struct timed_point *timed);
 uint64_t timed_point_punctual_shards(const struct timed_point *timed);
 
 /* The largest step of any shard's clock between two points, or 0. */

@@ -333,6 +333,31 @@ UNIT_TEST(archive_clocks, a_point_that_is_slightly_earlier_than_the_oldest_one_i
     end();
 }
 
+/* The second point after the gap is 300 ms earlier than the first, so the gap has its time too. */
+UNIT_TEST(archive_clocks, a_time_that_is_both_in_a_gap_and_after_it_is_ambiguous)
+{
+    begin();
+    run(0, 0, 5);
+    run_shards(1, 10);
+    const uint32_t first = count;
+    for (int i = 0; i < 5; i++) {
+        for (struct shard *shard = shards; shard < shards + SHARDS; shard++) {
+            shard->stamp_error_ms = shard->clock_error_ms = i == 0 ? 1300 : 0;
+        }
+        run_shards(SHARDS, 1);
+    }
+    put_logs();
+    const char *listing = list_times();
+    CU_ASSERT(points[first].gap_ms != 0);
+    CU_ASSERT_EQUAL(points[first].clock_ms - points[first + 1].clock_ms, 300);
+    for (int64_t before_ms = 0; before_ms <= 300; before_ms += 100) {
+        const int64_t time_ms = points[first].clock_ms - before_ms;
+        CU_ASSERT_EQUAL(is_refused(time_ms), before_ms > 0);
+        CU_ASSERT_EQUAL(is_listed(listing, "  ambiguous", time_ms), before_ms > 0);
+    }
+    end();
+}
+
 UNIT_TEST(archive_clocks, times_finds_the_last_write_before_a_step_back_despite_a_gap)
 {
     begin();
