@@ -42,7 +42,7 @@ struct followers {
     uint32_t window;        /* no write follows this many tries */
     bool is_stalled;        /* kept writes wait for the end of a pause, or for room */
     uint64_t since_ms;      /* from when the timeout of the oldest blocking command counts */
-    uint64_t resumed_ms;    /* the same, but a command that is taken later does not advance it */
+    uint64_t resumed_ms;    /* when a blocking command or a stall last ended */
     uint64_t round;         /* joined when a wait last ended without an entry; 0: none */
     uint64_t round_writes;  /* the session's writes that were answered then */
     struct buf passed_over; /* writes that came back since the last sending */

@@ -404,6 +404,7 @@ static bool resume_queue(struct session *session)
         executor_drain(session, DRAIN_READY);
         return true;
     }
+    /* As in readers_give_up, the reads after the first one fail together with it. */
     struct request first;
     uint64_t since_ms = session_peek(session, &first) ? timeout_start_ms(session, &first)
                                                       : session->followers->since_ms;

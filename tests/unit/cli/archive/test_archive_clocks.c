@@ -333,7 +333,7 @@ UNIT_TEST(archive_clocks, a_point_that_is_slightly_earlier_than_the_oldest_one_i
     end();
 }
 
-/* The second point after the gap is 300 ms earlier than the first, so the gap has its time too. */
+/* The clock steps back 300 ms just after a gap, so those times occur both in it and after it. */
 UNIT_TEST(archive_clocks, a_time_that_is_both_in_a_gap_and_after_it_is_ambiguous)
 {
     begin();

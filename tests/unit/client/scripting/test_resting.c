@@ -431,14 +431,14 @@ UNIT_TEST(resting, reads_end_on_a_node_that_is_cut_off)
     close_three();
 }
 
-/* The client has not written before, so only the read itself can tell when its timeout began. */
+/* The client has never written, so the timeout must count from the read's arrival. */
 UNIT_TEST(resting, a_read_that_is_woken_during_a_script_waits_for_its_whole_timeout)
 {
     enum { TIMEOUT_MS = 100 };
     struct lab_node *node = open_three();
     SET_OPTION(node->replica, request_timeout_ms, TIMEOUT_MS);
     lab_run_for(&lab, TIMEOUT_MS);
-    lab.network.lost_type = PEER_FRAME_HEARTBEAT_REPLY; /* The script begins before any read. */
+    lab.network.lost_type = PEER_FRAME_HEARTBEAT_REPLY; /* Both reads wait for their round. */
     lab_client_say(&client, "GET k");
     eval("EVAL", "while true do end");
     lab_client_say(&other, "GET k");
