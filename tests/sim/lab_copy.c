@@ -53,6 +53,7 @@ void lab_copy_wipe(struct lab *lab)
     uint32_t failures = lab->failures;
     lab_close(lab);
     options.seed = ~options.seed;
+    options.outdated = 0; /* A wipe does not bring back the version that the run began with. */
     lab_open(lab, &options);
     lab->options.seed = ~options.seed;
     lab->now_ms = now_ms;
