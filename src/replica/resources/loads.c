@@ -297,7 +297,7 @@ void loads_end_look(const struct replica *replica, struct load_wait *wait, bool 
     const struct loads *loads = replica->loads;
     const uint64_t orders = loads->orders - loads->look_orders;
     wait->orders += minus_u64(orders, request->indirect);
-    wait->indirect_looks += orders > 0 && request->indirect > 0;
+    wait->rounds += orders > 0 && (request->indirect > 0 || request->worst != WANTED_LATER);
     wait->passes_queue |= !is_lone && loads->awaited != NULL && loads->awaited->ticket != 0;
 }
 

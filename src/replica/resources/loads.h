@@ -56,10 +56,10 @@ const struct loads *loads_of(const struct replica *replica);
 
 /* A read that waits for values. Zeroed memory has not looked for them yet. */
 struct load_wait {
-    uint64_t orders;         /* loads that it has caused for the keys in its arguments */
-    uint32_t indirect_looks; /* its checks that ordered loads which no argument names */
-    bool passes_queue;       /* it has had its turn, or it holds locks */
-    struct list link;        /* among the waits of a load */
+    uint64_t orders;   /* loads that it has caused for the keys in its arguments */
+    uint32_t rounds;   /* its checks that ordered all it lacked, or loads that no argument names */
+    bool passes_queue; /* it has had its turn, or it holds locks */
+    struct list link;  /* among the waits of a load */
     void (*wake)(struct replica *replica, struct load_wait *wait); /* NULL: it is not parked */
 };
 
@@ -81,8 +81,8 @@ MUST_CHECK bool loads_park(struct replica *replica, struct load_wait *wait,
 /* Whether its values seem to be dropped as fast as they come, so that it should stop waiting. */
 static inline bool load_wait_is_in_vain(const struct load_wait *wait, uint64_t orders_max)
 {
-    enum { INDIRECT_LOOKS_MAX = 8 };
-    return wait->orders > orders_max || wait->indirect_looks > INDIRECT_LOOKS_MAX;
+    enum { ROUNDS_MAX = 9 };
+    return wait->orders > orders_max || wait->rounds > ROUNDS_MAX;
 }
 
 static inline bool load_wait_is_parked(const struct load_wait *wait)

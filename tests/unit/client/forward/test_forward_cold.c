@@ -181,3 +181,26 @@ UNIT_TEST(forward_cold, a_read_of_a_locked_key_does_not_wait_for_its_value)
         expect_no_wait_for_disk(count, count); /* Each read queues for a lock, which prefetches. */
     }
 }
+
+/* Each value is dropped before the other arrives, so waiting for both would never end. */
+UNIT_TEST(forward_cold, the_loads_of_a_command_do_not_grow_with_repeated_keys)
+{
+    enum { WORDS = 3 + 100 };
+    static const char *const commands[][3] = {{"BITOP", "OR", "{c}0"},
+                                              {"EVAL_RO", "return 1", "100"}};
+    for (uint32_t i = 0; i < 4; i++) {
+        struct slice words[WORDS];
+        for (uint32_t at = 0; at < WORDS; at++) {
+            words[at] = slice_of_string(at < 3 ? commands[i % 2][at] : at % 2 ? "{c}1" : "{c}2");
+        }
+        begin_without_cache();
+        struct replica *replica = shard_lab_leader(1)->replica;
+        replica->host.order_row = order_in_turn;
+        const uint64_t orders = replica->loads->orders;
+        struct lab_client *client = shard_lab_client(i / 2);
+        lab_client_send(client, words, WORDS);
+        EXPECT_TEXT(lab_client_hear(client, 10000), i % 2 == 0 ? ":10000\r\n" : ":1\r\n");
+        CU_ASSERT(replica->loads->orders - orders < 30);
+        forward_lab_close();
+    }
+}
