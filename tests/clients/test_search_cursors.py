@@ -201,8 +201,11 @@ def test_a_small_node_opens_more_cursors_than_it_can_keep(new_cluster):
         others = list(pool.map(open_one, range(24)))
     others += [bank.open(way=way) for way in WAYS * 3]
     bank.pay()
-    assert bank.balances(first) == {0} and bank.balances(others.pop()) == {0, 1}
-    assert set(bank.client.pipeline(("FT.CURSOR", "DEL", "accounts", cursor) for _, cursor in others)) == {b"OK"}
+    assert bank.balances(first) == {0}
+    # Which cursors find room depends on when freed memory is returned, but 30 of them never fit.
+    balances = [bank.balances(reply) for reply in others[6:]]
+    assert {0, 1} in balances and all(seen in ({0}, {0, 1}) for seen in balances)
+    assert set(bank.client.pipeline(("FT.CURSOR", "DEL", "accounts", cursor) for _, cursor in others[:6])) == {b"OK"}
     again = bank.open()
     bank.pay()
     assert bank.balances(again) == {1}
