@@ -160,6 +160,9 @@ void archive_lags_take(struct archive_lags *lags, const struct timed_point *poin
         }
     }
     lags->has_shards |= point->point.count > 1;
+    if (!archive_point_reuses_first(&point->point)) {
+        lags->marked_to_ms = end_of(&leg);
+    }
     if (later != NULL) {
         add_lags(lags, &leg, point, later);
     }
@@ -234,6 +237,10 @@ static bool read_steps(struct archive_lags *lags, struct archive *archive,
         if (step_ms < 0) {
             lag->step_number = number;
             is_read = add_last_write(lags, lag, &log, &time, step_ms);
+            /* The step may have come long before the point, if that reuses an older mark. */
+            if (part->group.number == SHARD_FIRST && archive_point_reuses_first(point)) {
+                add_range(lags, number, log_time_now(&time), lags->marked_to_ms);
+            }
         }
         if (step_ms != 0) {
             is_hidden |= log_time_step(step_ms, shown_ms) != 0;

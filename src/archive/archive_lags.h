@@ -22,7 +22,8 @@ struct archive_lags {
     } * ranges;            /* in any order */
     uint32_t count;
     uint32_t capacity;
-    bool has_shards; /* some point has several */
+    bool has_shards;      /* some point has several */
+    int64_t marked_to_ms; /* the end of the times that select a point which shard 0 has marked */
     /* A time is open until every shard's mark has passed it, because the next point may be the
      * first with all writes up to that time. */
     struct time_range open;
