@@ -21,12 +21,17 @@ enum {
 /* ---- The home ---- */
 
 /* Shard 0 is never removed. Any other one stops being a home with its last slot. */
+static bool can_decide(struct replica *replica, uint32_t shard)
+{
+    const struct catalog_shard *listed = &shards_catalog(replica)->shards[shard];
+    return listed->exists && (shard == SHARD_FIRST || slot_set_count(&listed->slots) > 0) &&
+           !calls_is_shard_down(replica, shard);
+}
+
 static bool may_be_home(struct executor *executor, uint32_t shard)
 {
     struct replica *replica = executor->replica;
-    const struct catalog_shard *listed = &shards_catalog(replica)->shards[shard];
-    if (!listed->exists || (shard != SHARD_FIRST && slot_set_count(&listed->slots) == 0) ||
-        !shard_identity_is_at_level_5(replica, shard) || calls_is_shard_down(replica, shard) ||
+    if (!can_decide(replica, shard) || !shard_identity_is_at_level_5(replica, shard) ||
         calls_has_heard_of_stall(replica, shard) ||
         executor_now_ms(executor) < executor->forwarder->shunned_ms[shard]) {
         return false;
@@ -76,8 +81,7 @@ static uint32_t home_of(const struct run *run, uint32_t chosen)
     if (run->needs_own_home) {
         return run->shares[0]->shard;
     }
-    if (tries->has_home && shards_catalog(run->replica)->shards[tries->home].exists &&
-        !calls_is_shard_down(run->replica, tries->home)) {
+    if (tries->has_home && can_decide(run->replica, tries->home)) {
         return tries->home;
     }
     return chosen == SHARD_NONE ? run->shares[0]->shard : chosen;

@@ -94,3 +94,23 @@ UNIT_TEST(forward_dead_home, a_write_that_meets_an_older_lock_adds_none_that_sta
     expect_free_keys();
     lab_client_deinit(&busy);
 }
+
+/* INCR meets a lock whose home is shard 1, which then refuses all decisions. */
+UNIT_TEST(forward_dead_home, a_command_leaves_an_adopted_home_that_has_lost_its_slots)
+{
+    forward_lab_open(1);
+    executor_of(shard_lab_leader(2)->replica)->forwarder->shunned_ms[0] = UINT64_MAX;
+    forward_lab_lose_calls(2, 1 << CALL_RUN);
+    (void)forward_lab_say(shard_lab_client(2), "MSET a 1 b 1");
+    forward_lab_run_to_lock(0);
+    struct lab_client other = {0};
+    lab_client_open(&other, shard_lab_leader(0), NULL);
+    (void)shard_lab_begin_move("5461-10922", 2);
+    shard_lab_run_to_phase(1, MOVE_RELEASED);
+    (void)forward_lab_say(&other, "INCR b");
+    shard_lab_run(20);
+    forward_lab_heal();
+    CU_ASSERT_EQUAL(lab_client_hear(&other, 10000)[0], ':');
+    lab_client_deinit(&other);
+    forward_lab_close();
+}
