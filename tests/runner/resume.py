@@ -6,6 +6,7 @@ skips the recorded tests. T=name always runs its tests, and records them too.
 
 import hashlib
 import signal
+import threading
 
 import pytest
 
@@ -53,7 +54,9 @@ class Resume:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if signal.getsignal(signal.SIGHUP) == signal.SIG_DFL:  # A closed terminal ends the programs as Ctrl-C does.
+    # A closed terminal ends the programs as Ctrl-C does. On a busy machine, xdist may start a worker in
+    # another thread, where Python allows no signal handler.
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_DFL and threading.current_thread() is threading.main_thread():
         signal.signal(signal.SIGHUP, signal.default_int_handler)
     if config.getoption("tier") == "long" and not config.getoption("collectonly"):
         config.pluginmanager.register(Resume(config))
