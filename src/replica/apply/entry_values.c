@@ -20,6 +20,7 @@ struct look {
     uint32_t count;
     uint64_t counted_max; /* of loads.counted; 0: there is no limit */
     uint64_t arguments;
+    bool is_cut; /* it has ended before the last command */
 };
 
 static bool is_over(const struct look *look)
@@ -76,6 +77,7 @@ static size_t want_commands(struct look *look, struct slice commands, uint32_t d
         }
     }
     command_arguments_deinit(&arguments);
+    look->is_cut |= bytes_left(&reader) > 0;
     return commands.size - bytes_left(&reader);
 }
 
@@ -124,6 +126,9 @@ bool entry_values_await(struct replica *replica, const struct call *call, bool i
         .replica = replica,
         .request = {.rank = loads_begin_look(replica, wait, is_lone), .taken = taken}};
     (void)want_call(&look, call);
+    if (look.is_cut && look.request.worst == WANTED_COMES) {
+        look.request.worst = WANTED_LATER; /* The remaining commands may lack values too. */
+    }
     loads_end_look(replica, wait, is_lone, &look.request);
     return look.request.worst != WANTED_IS_THERE && !load_wait_is_in_vain(wait, look.arguments);
 }

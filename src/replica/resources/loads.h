@@ -57,7 +57,7 @@ const struct loads *loads_of(const struct replica *replica);
 /* A read that waits for values. Zeroed memory has not looked for them yet. */
 struct load_wait {
     uint64_t orders;   /* loads that it has caused for the keys in its arguments */
-    uint32_t rounds;   /* its checks that ordered all it lacked, or loads that no argument names */
+    uint32_t rounds;   /* its looks that ordered an indirect load, or all missing values */
     bool passes_queue; /* it has had its turn, or it holds locks */
     struct list link;  /* among the waits of a load */
     void (*wake)(struct replica *replica, struct load_wait *wait); /* NULL: it is not parked */

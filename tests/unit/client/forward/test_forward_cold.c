@@ -204,3 +204,25 @@ UNIT_TEST(forward_cold, the_loads_of_a_command_do_not_grow_with_repeated_keys)
         forward_lab_close();
     }
 }
+
+/* Each mention of a key counts toward the bytes of one look, so each look reaches one more key. */
+UNIT_TEST(forward_cold, a_long_transaction_waits_for_all_its_values_outside_the_log)
+{
+    enum { COLD_KEYS = 20, MENTIONS = 120 };
+    begin_overload(0, 0, "");
+    struct lab_client *client = shard_lab_client(1);
+    const struct loads *loads = shard_lab_leader(1)->replica->loads;
+    forward_lab_expect(client, "CLIENT ROUTING SHARD;MULTI", "+OK +OK");
+    for (uint32_t i = 0; i < COLD_KEYS * MENTIONS; i++) {
+        char line[64];
+        (void)snprintf(line, sizeof(line), "SETRANGE {c}%u 0 y", i / MENTIONS);
+        forward_lab_expect(client, line, "+QUEUED");
+    }
+    const uint64_t last_index = shard_lab_leader(1)->replica->status.last_index;
+    lab_client_say(client, "EXEC");
+    shard_lab_run((COLD_KEYS - 2) * (uint64_t)READ_MS);
+    CU_ASSERT_EQUAL(shard_lab_leader(1)->replica->status.last_index, last_index);
+    CU_ASSERT(unit_begins(lab_client_hear(client, 1000), "*2400\r\n:10000\r\n"));
+    CU_ASSERT(loads->orders == COLD_KEYS && loads->pauses == 0);
+    forward_lab_close();
+}
