@@ -1,8 +1,9 @@
-/* test_forward_dead_home.c -- a transaction that begins after its home has failed leaves no lock.
- */
+/* test_forward_dead_home.c -- transactions whose home shard has failed, or has lost its slots. */
 #include <stdio.h>
 #include <string.h>
 
+#include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "lib/unit.h"
 #include "unit/client/forward/forward_lab.h"
 
