@@ -117,11 +117,15 @@ def test_cursors_that_cannot_load_their_rows_again_never_stop_a_node(new_cluster
     bank = Bank(cluster)
 
     def open_all():
-        cursors = []
-        while not isinstance(reply := bank.open(steps, "pipeline"), Error):
-            cursors.append(reply[1])
-            assert len(cursors) < 2 * count
-        assert str(reply).startswith(("Too many cursors", "OOM the query")) and "memory" in str(reply)
+        cursors, refusals = [], 0
+        while refusals < 30:  # Each refused query has a chance to displace a cursor, which it must not do.
+            reply = bank.open(steps, "pipeline")
+            if isinstance(reply, Error):
+                assert str(reply).startswith(("Too many cursors", "OOM the query")) and "memory" in str(reply)
+                refusals += 1
+            else:
+                cursors.append(reply[1])
+                assert len(cursors) < 2 * count
         assert len(cursors) >= count
         return [("FT.CURSOR", "DEL", "accounts", cursor) for cursor in cursors]
 

@@ -81,6 +81,9 @@ struct memory_shortage {
  * needs is_settled; otherwise the query fails when it continues. May run inside an allocation. */
 bool search_node_end_query(struct search_node *node, struct memory_shortage shortage);
 
+/* The memory that such queries will free when they continue. */
+uint64_t search_node_ending_bytes(const struct search_node *node);
+
 /* The memory of the queries in progress. */
 uint64_t search_node_job_bytes(const struct search_node *node);
 

@@ -134,6 +134,17 @@ bool search_node_end_query(struct search_node *node, struct memory_shortage shor
     return shortage.is_settled;
 }
 
+uint64_t search_node_ending_bytes(const struct search_node *node)
+{
+    uint64_t bytes = 0;
+    search_jobs_for_each (job, node) {
+        if (job->must_give_way && job->state == JOB_RUNNING) {
+            bytes += job->task.work.bytes + job->text_bytes;
+        }
+    }
+    return bytes;
+}
+
 /* When a job that is ready or waiting stops waiting. */
 static uint64_t find_wait_end_ms(const struct search_job *job)
 {
