@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from lib.cluster import Cluster, fields, redis_server, slot_of, wait_until
+from lib.cluster import PATIENT, Cluster, fields, redis_server, slot_of, wait_until
 from lib.resp import Client, Error, encode
 
 CALL = "return redis.call(unpack(ARGV))"
@@ -89,7 +89,8 @@ def test_very_large_move(cluster: Cluster, shards: int) -> None:
 
 @pytest.mark.long
 @pytest.mark.one_topology(3, "the limit is that of a message between shards")
-def test_a_move_of_too_many_bytes_between_shards_is_refused(cluster: Cluster) -> None:
+def test_a_move_of_too_many_bytes_between_shards_is_refused(new_cluster: Callable[..., Cluster]) -> None:
+    cluster = new_cluster(1, PATIENT)
     client = cluster.client()
     source, target = cluster.key_in(1, "heavy"), cluster.key_in(2, "heavy")
     client.ask("EVAL", "for i = 1, 160 do redis.call('RPUSH', KEYS[1], string.rep('y', 2^20)) end", 1, source)
