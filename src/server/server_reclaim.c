@@ -55,10 +55,11 @@ static uint64_t reclaim(void *context, uint64_t size, bool is_settled)
     while (minus_u64(needed, free_bytes) > reloadable && end_query(server, is_settled)) {
         free_bytes = measure_free_bytes(server);
     }
-    /* Aborted queries are about to free their memory. Until then, they may use half of the reserve,
-     * so that they do not cost a cursor as well. */
-    const uint64_t borrowed = min_u64(search_node_ending_bytes(search), reserve / 2);
-    cursors_give_way(cursors, minus_u64(needed - borrowed, free_bytes));
+    /* An aborted query frees its memory only after it has next checked its state. No cursor is
+     * dropped for that memory meanwhile, as long as half of the reserve is really free. */
+    const uint64_t coming = min_u64(search_node_ending_bytes(search), reserve / 2);
+    const uint64_t lacking = minus_u64(needed, free_bytes);
+    cursors_give_way(cursors, max_u64(minus_u64(lacking, coming), min_u64(lacking, reloadable)));
     return max_u64(minus_u64(free_bytes, needed) / 2, reserve / 8);
 }
 

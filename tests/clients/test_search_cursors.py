@@ -118,15 +118,15 @@ def test_cursors_that_cannot_load_their_rows_again_never_stop_a_node(new_cluster
 
     def open_all():
         cursors, refusals = [], 0
-        while refusals < 30:  # Each refused query has a chance to displace a cursor, which it must not do.
+        while refusals < 30:  # A refused query must not delete a cursor. That depends on timing, so provoke many.
             reply = bank.open(steps, "pipeline")
             if isinstance(reply, Error):
                 assert str(reply).startswith(("Too many cursors", "OOM the query")) and "memory" in str(reply)
+                assert len(cursors) >= count
                 refusals += 1
             else:
                 cursors.append(reply[1])
                 assert len(cursors) < 2 * count
-        assert len(cursors) >= count
         return [("FT.CURSOR", "DEL", "accounts", cursor) for cursor in cursors]
 
     assert set(bank.client.pipeline(open_all())) == {b"OK"}

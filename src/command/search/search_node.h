@@ -81,7 +81,8 @@ struct memory_shortage {
  * needs is_settled; otherwise the query fails when it continues. May run inside an allocation. */
 bool search_node_end_query(struct search_node *node, struct memory_shortage shortage);
 
-/* The memory that such queries will free when they continue. */
+/* The memory of the queries that search_node_end_query has aborted, and that are about to stop.
+ * Those that wait for a value from the disk do not count. */
 uint64_t search_node_ending_bytes(const struct search_node *node);
 
 /* The memory of the queries in progress. */

@@ -138,7 +138,8 @@ uint64_t search_node_ending_bytes(const struct search_node *node)
 {
     uint64_t bytes = 0;
     search_jobs_for_each (job, node) {
-        if (job->must_give_way && job->state == JOB_RUNNING) {
+        if (job->must_give_way && job->state == JOB_RUNNING &&
+            !search_site_is_waiting(&node->site, &job->wait)) {
             bytes += job->task.work.bytes + job->text_bytes;
         }
     }
