@@ -149,14 +149,25 @@ static bool check_part(struct archive *archive, const struct archive_part *part,
     return is_sound && check_log(archive, part, object.key);
 }
 
-static bool check_point(struct archive *archive, const struct archive_point *point)
+/* Finds out whether readers skip the set's point, or lack it, because a second archiver has
+ * uploaded the set late. The next point then follows an earlier one, whose deletion would look like
+ * damage. */
+static bool find_bypass(struct archive *archive, const struct archive_point *point, bool *exists)
 {
     struct archive_point published;
     struct archive_point after;
-    bool is_sound = archive_points_find(archive, point->time_ms, &published, &after) &&
-                    (published.time_ms == point->time_ms || after.number != 0 ||
-                     archive_fail(archive, STORE_UNAVAILABLE,
-                                  "the point of the oldest set to keep is not published yet"));
+    if (!archive_points_find(archive, point->time_ms, &published, &after)) {
+        return false;
+    }
+    *exists = published.time_ms != point->time_ms;
+    return !*exists || after.number != 0 ||
+           archive_fail(archive, STORE_UNAVAILABLE,
+                        "the point of the oldest set to keep is not published yet");
+}
+
+static bool check_point(struct archive *archive, const struct archive_point *point)
+{
+    bool is_sound = true;
     for (uint32_t i = 0; i < point->count && is_sound; i++) {
         const struct archive_part part = archive_part_stored(&point->parts[i]);
         is_sound = check_part(archive, &part, point->set);
@@ -310,11 +321,12 @@ bool archive_keep_sets(struct archive *archive, struct archive_keep keep, struct
         return false;
     }
     bool waits = false; /* for the next set */
-    bool is_done = oldest.key == 0 ? trim_first_set(archive)
-                                   : archive_set_load(archive, &oldest, &point) &&
-                                         check_point(archive, &point) &&
-                                         find_straggler(archive, &point, &waits) &&
-                                         (waits || delete_before(archive, &point));
+    bool is_done = oldest.key == 0
+                       ? trim_first_set(archive)
+                       : archive_set_load(archive, &oldest, &point) &&
+                             find_bypass(archive, &point, &waits) && check_point(archive, &point) &&
+                             (waits || find_straggler(archive, &point, &waits)) &&
+                             (waits || delete_before(archive, &point));
     *out = is_done && oldest.key != 0 && !waits
                ? (struct archive_kept){archive_point_read_time(archive, &point), is_at_cuts(&point)}
                : (struct archive_kept){.from_ms = 0};

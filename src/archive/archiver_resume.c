@@ -42,6 +42,11 @@ bool resume_publish_set(struct archive *archive, struct archive_point *newest)
     return archive_points_put(archive, &first, 1) || archive_is_damaged(archive);
 }
 
+uint64_t resume_adopt_set(uint64_t complete_set, uint64_t newest_set, bool is_running)
+{
+    return is_running && complete_set == 0 ? 0 : max_u64(complete_set, newest_set);
+}
+
 void resume_after(struct tracks *tracks, const struct archive_point *newest, uint64_t oldest_set)
 {
     tracks->newest = *newest;

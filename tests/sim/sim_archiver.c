@@ -111,7 +111,8 @@ static bool read_sets(struct archiving *self)
     if (!archive_tree_find_last(&sets, UINT64_MAX, &newest)) {
         return false;
     }
-    self->session.complete_set = max_u64(self->session.complete_set, newest.key);
+    self->session.complete_set =
+        resume_adopt_set(self->session.complete_set, newest.key, self->session.is_loaded);
     self->session.set = max_u64(self->session.set, newest.key);
     return true;
 }

@@ -26,7 +26,7 @@ bool archiver_read_sets(struct archiver *archiver, struct archive *archive)
         return false;
     }
     archiver_lock(archiver);
-    session->complete_set = max_u64(session->complete_set, newest.key);
+    session->complete_set = resume_adopt_set(session->complete_set, newest.key, session->is_loaded);
     session->set = max_u64(session->set, newest.key);
     archiver_unlock_changed(archiver);
     return true;

@@ -12,27 +12,7 @@
 #include "base/mem.h"
 #include "cli/archive/archiver_internal.h"
 #include "lib/unit.h"
-#include "storage/log/log_checksum.h"
-#include "unit/storage/fixture.h"
-
-static struct fixture fixture;
-static struct archive archive;
-static struct archive_tree tree;
-static const struct archive_group group = {0, {{7}}};
-
-static void begin(void)
-{
-    fixture_init(&fixture);
-    CU_ASSERT_FATAL(
-        archive_open(&archive, &(struct archive_source){.location = fixture.directory}, NULL));
-    tree = archive_tree_of(&archive, ARCHIVE_LOG, &group);
-}
-
-static void end(void)
-{
-    archive_close(&archive);
-    fixture_deinit(&fixture);
-}
+#include "unit/cli/archive/log_archive.h"
 
 static uint64_t last_key(uint64_t key_max)
 {
@@ -76,23 +56,6 @@ UNIT_TEST(archive_tree, finds_keys_across_folders)
     CU_ASSERT_EQUAL(count_from(0), 4);
     CU_ASSERT_EQUAL(last_key(9999998), 0);
     end();
-}
-
-/* Logs of different terms are different histories. */
-static void put_segment(uint64_t start, uint64_t first, uint64_t last, uint64_t term)
-{
-    struct raft_entry entry = {.index = first - 1, .term = term, .type = RAFT_ENTRY_NOOP};
-    const struct archive_span span = {first, last, start, log_checksum_of(&entry), 0};
-    struct buf bytes = {0};
-    archive_segment_put_head(&archive, &group, &span, &bytes);
-    while (entry.index < last) {
-        entry.index++;
-        entry_run_put(&bytes, &entry);
-    }
-    bytes_put_u64(&bytes, log_checksum_of(&entry));
-    CU_ASSERT(
-        archive_tree_put(&tree, &(struct archive_object){last, first, 0, 0}, buf_slice(&bytes)));
-    buf_deinit(&bytes);
 }
 
 static void expect_stop(uint64_t after, uint64_t last, enum archive_log_step expected)
@@ -432,32 +395,6 @@ UNIT_TEST(archive_id, a_lost_id_is_replaced_only_if_one_of_the_three_newest_sets
     put_set_object(5, false);
     CU_ASSERT(archive_settle_id(&archive, &id) && archive.has_replaced_id);
     end();
-}
-
-/* Adds a set whose point is cut at that index, and needs the two entries after it. */
-static void put_set_from(uint64_t set, uint64_t snapshot_index, uint64_t index)
-{
-    const struct archive_tree files = archive_tree_of(&archive, ARCHIVE_FILES, &group);
-    const struct raft_entry mark = {.index = index + 1, .term = 1, .type = RAFT_ENTRY_NOOP};
-    const struct archive_point point = {.number = set,
-                                        .previous = set - 1,
-                                        .time_ms = (int64_t)set,
-                                        .set = set,
-                                        .count = 1,
-                                        .parts = {{group, snapshot_index, index, index + 2,
-                                                   .mark_checksum = log_checksum_of(&mark)}}};
-    struct archive_object file = {.key = set, .detail = 1};
-    struct archive_snapshot snapshot = {.index = snapshot_index, .set = set};
-    CU_ASSERT(archive_tree_put(&files, &file, SLICE_LITERAL("x")));
-    archive_snapshot_add(&snapshot, file);
-    CU_ASSERT(archive_snapshot_put(&archive, &group, &snapshot));
-    CU_ASSERT(archive_points_put(&archive, &point, 1) && archive_set_put(&archive, &point));
-    mem_free(snapshot.files);
-}
-
-static void put_set(uint64_t set, uint64_t index)
-{
-    put_set_from(set, index, index);
 }
 
 UNIT_TEST(archive_log, retention_waits_two_sets_for_an_exact_one_and_then_reports_that_it_is_not)

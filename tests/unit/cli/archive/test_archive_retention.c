@@ -3,6 +3,7 @@
 
 #include "cli/archive/archiver_internal.h"
 #include "lib/unit.h"
+#include "unit/cli/archive/log_archive.h"
 
 enum { MINUTE = 60 * 1000, HOUR = 60 * MINUTE, DAY = 24 * HOUR, SETS_MAX = 400 };
 
@@ -59,4 +60,63 @@ UNIT_TEST(archive_retention, the_pause_between_repairs_grows_to_a_bound_and_ends
         CU_ASSERT(repairs.due_ms == now_ms + 1000.0 * seconds);
     }
     CU_ASSERT_EQUAL(archiver_plan_repair(&repairs, repairs.due_ms + HOUR), 0);
+}
+
+static void put_point(uint64_t number, uint64_t previous, int64_t time_ms, uint64_t set)
+{
+    const struct archive_point point = {.number = number,
+                                        .previous = previous,
+                                        .time_ms = time_ms,
+                                        .set = set,
+                                        .count = 1,
+                                        .parts = {{.group = group, .cut = 1, .end = 2}}};
+    CU_ASSERT(archive_points_put(&archive, &point, 1));
+}
+
+static uint64_t keep_one_set(void)
+{
+    struct archive_object oldest;
+    struct archive_kept kept;
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept));
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest));
+    return oldest.key;
+}
+
+/* Set 10 is a late upload. The standby has published a point before it, and continues from that. */
+UNIT_TEST(archive_retention, a_late_set_does_not_expire_the_point_that_the_next_one_follows)
+{
+    for (uint64_t number = 9; number <= 11; number++) {
+        begin();
+        put_segment(0, 1, 30, 1);
+        put_set(1, 2);
+        put_set(10, 6);
+        if (number <= 10) { /* The late upload has ended before the manifest of its point. */
+            const struct archive_tree points = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
+            CU_ASSERT(archive_tree_delete(&points, UINT64_MAX, UINT64_MAX));
+            put_set(1, 2);
+        }
+        put_point(number, 1, 5, 1);
+        put_point(12, number, 15, 10);
+        CU_ASSERT_EQUAL(keep_one_set(), 1);
+        put_set(20, 12);
+        CU_ASSERT_EQUAL(keep_one_set(), 20);
+        end();
+    }
+}
+
+UNIT_TEST(archive_retention, a_late_set_does_not_replace_the_first_set_of_a_running_session)
+{
+    struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
+    struct archiver_session *session = &archiver->session;
+    (void)pthread_cond_init(&archiver->changed, NULL);
+    (void)pthread_mutex_init(&archiver->lock, NULL);
+    begin();
+    put_set(10, 6);
+    session->is_loaded = true;
+    CU_ASSERT(archiver_read_sets(archiver, &archive));
+    CU_ASSERT(session->set == 10 && session->complete_set == 0);
+    session->complete_set = 5;
+    CU_ASSERT(archiver_read_sets(archiver, &archive) && session->complete_set == 10);
+    end();
+    mem_free(archiver);
 }
