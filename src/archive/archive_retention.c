@@ -149,9 +149,9 @@ static bool check_part(struct archive *archive, const struct archive_part *part,
     return is_sound && check_log(archive, part, object.key);
 }
 
-/* Finds out whether readers skip the set's point, or lack it, because a second archiver has
- * uploaded the set late. The next point then follows an earlier one, whose deletion would look like
- * damage. */
+/* Finds out whether the published points pass over the set's first point, as when a suspended
+ * archiver has uploaded the set after its standby took over. The next point then follows one from
+ * before the set, whose deletion would look like damage. Fails if no point has reached the set. */
 static bool find_bypass(struct archive *archive, const struct archive_point *point, bool *exists)
 {
     struct archive_point published;
@@ -159,8 +159,9 @@ static bool find_bypass(struct archive *archive, const struct archive_point *poi
     if (!archive_points_find(archive, point->time_ms, &published, &after)) {
         return false;
     }
-    *exists = published.time_ms != point->time_ms;
-    return !*exists || after.number != 0 ||
+    const bool is_published = published.time_ms == point->time_ms;
+    *exists = !is_published && published.number != 0 && after.previous <= published.number;
+    return is_published || after.number != 0 ||
            archive_fail(archive, STORE_UNAVAILABLE,
                         "the point of the oldest set to keep is not published yet");
 }

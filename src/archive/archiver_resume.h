@@ -14,9 +14,9 @@ MUST_CHECK bool resume_find_newest(struct archive *archive, bool skips_damage,
 /* If an archiver has stopped between a set and its first point, this publishes that point as the
  * newest. A different point in its place would look like damage once the set is the oldest. */
 MUST_CHECK bool resume_publish_set(struct archive *archive, struct archive_point *newest);
-/* Returns a session's complete set after it has seen the archive's newest set. A running session
- * that has none completes its own. The set that it sees is a late upload, and may begin after the
- * session's first points, which would then count as expired. */
+/* Returns a session's new complete set, given the archive's newest one. A running session without a
+ * set adopts none, and publishes its own. Another archiver's late set may begin after the session's
+ * first points, and points before the oldest set count as expired. */
 uint64_t resume_adopt_set(uint64_t complete_set, uint64_t newest_set, bool is_running);
 /* Makes the next point follow the newest, and use no set before oldest_set. */
 void resume_after(struct tracks *tracks, const struct archive_point *newest, uint64_t oldest_set);

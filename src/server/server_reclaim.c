@@ -56,7 +56,8 @@ static uint64_t reclaim(void *context, uint64_t size, bool is_settled)
         free_bytes = measure_free_bytes(server);
     }
     /* An aborted query frees its memory only after it has next checked its state. No cursor is
-     * dropped for that memory meanwhile, as long as half of the reserve is really free. */
+     * dropped for that memory meanwhile, as long as half of the reserve is really free. Rows that
+     * can be loaded again are freed in any case. */
     const uint64_t coming = min_u64(search_node_ending_bytes(search), reserve / 2);
     const uint64_t lacking = minus_u64(needed, free_bytes);
     cursors_give_way(cursors, max_u64(minus_u64(lacking, coming), min_u64(lacking, reloadable)));

@@ -82,7 +82,8 @@ static uint64_t keep_one_set(void)
     return oldest.key;
 }
 
-/* Set 10 is a late upload. The standby has published a point before it, and continues from that. */
+/* Set 10 is a late upload. The standby continues from an earlier point of its own, whose number is
+ * lower, equal or higher. A higher one hides the point of the set. */
 UNIT_TEST(archive_retention, a_late_set_does_not_expire_the_point_that_the_next_one_follows)
 {
     for (uint64_t number = 9; number <= 11; number++) {
@@ -90,7 +91,7 @@ UNIT_TEST(archive_retention, a_late_set_does_not_expire_the_point_that_the_next_
         put_segment(0, 1, 30, 1);
         put_set(1, 2);
         put_set(10, 6);
-        if (number <= 10) { /* The late upload has ended before the manifest of its point. */
+        if (number <= 10) { /* Only the set has arrived, and not its point. */
             const struct archive_tree points = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
             CU_ASSERT(archive_tree_delete(&points, UINT64_MAX, UINT64_MAX));
             put_set(1, 2);
@@ -104,6 +105,24 @@ UNIT_TEST(archive_retention, a_late_set_does_not_expire_the_point_that_the_next_
     }
 }
 
+UNIT_TEST(archive_retention, lost_manifests_do_not_delay_it)
+{
+    for (int has_earlier_point = 0; has_earlier_point < 2; has_earlier_point++) {
+        begin();
+        const struct archive_tree points = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
+        put_segment(0, 1, 30, 1);
+        put_set(1, 2);
+        put_set(10, 6);
+        CU_ASSERT(archive_tree_delete(&points, UINT64_MAX, UINT64_MAX));
+        if (has_earlier_point) {
+            put_set(1, 2);
+        }
+        put_point(12, 11, 15, 10);
+        CU_ASSERT_EQUAL(keep_one_set(), 10);
+        end();
+    }
+}
+
 UNIT_TEST(archive_retention, a_late_set_does_not_replace_the_first_set_of_a_running_session)
 {
     struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
@@ -112,6 +131,8 @@ UNIT_TEST(archive_retention, a_late_set_does_not_replace_the_first_set_of_a_runn
     (void)pthread_mutex_init(&archiver->lock, NULL);
     begin();
     put_set(10, 6);
+    CU_ASSERT(archiver_read_sets(archiver, &archive) && session->complete_set == 10);
+    session->set = session->complete_set = 0;
     session->is_loaded = true;
     CU_ASSERT(archiver_read_sets(archiver, &archive));
     CU_ASSERT(session->set == 10 && session->complete_set == 0);
