@@ -68,8 +68,9 @@ def main():
     if len(sys.argv) == 1:
         print(*found)
         return
+    suppressions = f"suppressions='{Path('tests/runner/tsan.supp').resolve()}'"
     # By default, each child process that a test lets die would first sleep for a second.
-    os.environ["TSAN_OPTIONS"] = "atexit_sleep_ms=20 " + os.environ.get("TSAN_OPTIONS", "")
+    os.environ["TSAN_OPTIONS"] = f"atexit_sleep_ms=20 {suppressions} " + os.environ.get("TSAN_OPTIONS", "")
     failed = [name for name, suites in found.items()
               if subprocess.run([f"{sys.argv[1]}/unit-{name}", *suites], check=False).returncode != 0]
     print(f"{len(found) - len(failed)} passed, {len(failed)} failed")

@@ -8,7 +8,8 @@ set -u
 reports=$(mktemp -d) || exit 1
 trap 'rm -rf "$reports"' EXIT
 options="log_path=$reports/report"
-ASAN_OPTIONS=$options UBSAN_OPTIONS=$options:print_stacktrace=1 TSAN_OPTIONS=$options:atexit_sleep_ms=0 "$@"
+tsan_options="atexit_sleep_ms=0:suppressions='$(realpath "$(dirname "$0")")/tsan.supp'"
+ASAN_OPTIONS=$options UBSAN_OPTIONS=$options:print_stacktrace=1 TSAN_OPTIONS=$options:$tsan_options "$@"
 status=$?
 for report in $(grep -rlE 'runtime error|(ERROR|WARNING|FATAL|SUMMARY): [A-Za-z]*Sanitizer' "$reports"); do
     echo "FAILED: a sanitizer has reported an error"
