@@ -91,6 +91,67 @@ static bool find_unnoted(struct archive *archive, const struct archive_object *o
     return is_read || archive_is_damaged(archive);
 }
 
+/* Finds out whether the published points pass over the set's first point, as when a suspended
+ * archiver has uploaded the set after its standby took over. The next point then follows one from
+ * before the set, whose deletion would look like damage. Fails if no point has reached the set. */
+static bool find_bypass(struct archive *archive, const struct archive_point *point, bool *exists)
+{
+    struct archive_point published;
+    struct archive_point after;
+    if (!archive_points_find(archive, point->time_ms, &published, &after)) {
+        return false;
+    }
+    const bool is_published = published.time_ms == point->time_ms;
+    *exists = !is_published && published.number != 0 && after.previous <= published.number;
+    return is_published || after.number != 0 ||
+           archive_fail(archive, STORE_UNAVAILABLE,
+                        "the point of the oldest set to keep is not published yet");
+}
+
+/* Finds out whether a point after that of the set needs an earlier set, because a second archiver
+ * has published it or a shard was replaced. The search ends at the first set after last_set. */
+static bool find_straggler(struct archive *archive, const struct archive_point *first,
+                           uint64_t last_set, bool *exists)
+{
+    struct archive_points points;
+    struct archive_point before = *first;
+    *exists = false;
+    archive_points_begin(&points, archive, first->time_ms);
+    while (!*exists && before.set <= last_set && archive_points_next(&points)) {
+        const struct archive_point *point = &points.current;
+        *exists = point->time_ms > first->time_ms &&
+                  archive_point_falls_behind(point, &before, first->set);
+        before = point->set >= first->set ? *point : before;
+    }
+    archive_points_close(&points);
+    return !points.has_failed || archive_is_damaged(archive);
+}
+
+/* Finds out whether the points that follow the set need anything that precedes it. */
+static bool find_need(struct archive *archive, const struct archive_object *set, uint64_t last_set,
+                      bool *exists)
+{
+    struct archive_point point;
+    return archive_set_load(archive, set, &point) && find_bypass(archive, &point, exists) &&
+           (*exists || find_straggler(archive, &point, last_set, exists));
+}
+
+/* Steps back to the newest set before which nothing is needed, or to the oldest one. To wait for
+ * the next set instead would never end in a full store. */
+static bool step_back(struct archive *archive, const struct archive_object *sets, uint32_t *from)
+{
+    for (const uint32_t last = *from; *from > 0; --*from) {
+        bool is_needed;
+        if (!find_need(archive, &sets[*from], sets[last].key, &is_needed)) {
+            return false;
+        }
+        if (!is_needed) {
+            break;
+        }
+    }
+    return true;
+}
+
 /* Finds the first object of the oldest key to keep. Its key is 0 if nothing is to be deleted. */
 static bool find_oldest_kept(struct archive *archive, struct archive_keep keep,
                              struct archive_object *out)
@@ -107,13 +168,17 @@ static bool find_oldest_kept(struct archive *archive, struct archive_keep keep,
     }
     uint32_t from = keys > keep.count && is_read ? archive_keep_from(stamped, keys, keep) : 0;
     from = from > 0 ? prefer_pinned(archive, firsts, from) : from;
+    is_read = is_read && step_back(archive, firsts, &from);
     bool deletes = from > 0;
     is_read = is_read && (deletes || keys == 0 ||
                           archive_find_note(archive, ARCHIVE_EXPIRING, firsts, &deletes));
     if (is_read && !deletes && keys >= keep.count && find_enough(stamped, keys, keep) < keys) {
         is_read = find_unnoted(archive, firsts, &deletes);
     }
-    *out = keys > 0 && deletes ? firsts[from] : (struct archive_object){.key = 0};
+    bool is_needed = false;
+    is_read =
+        is_read && (!deletes || from > 0 || find_need(archive, firsts, firsts->key, &is_needed));
+    *out = keys > 0 && deletes && !is_needed ? firsts[from] : (struct archive_object){.key = 0};
     mem_free(stamped);
     mem_free(firsts);
     return is_read;
@@ -149,23 +214,6 @@ static bool check_part(struct archive *archive, const struct archive_part *part,
     return is_sound && check_log(archive, part, object.key);
 }
 
-/* Finds out whether the published points pass over the set's first point, as when a suspended
- * archiver has uploaded the set after its standby took over. The next point then follows one from
- * before the set, whose deletion would look like damage. Fails if no point has reached the set. */
-static bool find_bypass(struct archive *archive, const struct archive_point *point, bool *exists)
-{
-    struct archive_point published;
-    struct archive_point after;
-    if (!archive_points_find(archive, point->time_ms, &published, &after)) {
-        return false;
-    }
-    const bool is_published = published.time_ms == point->time_ms;
-    *exists = !is_published && published.number != 0 && after.previous <= published.number;
-    return is_published || after.number != 0 ||
-           archive_fail(archive, STORE_UNAVAILABLE,
-                        "the point of the oldest set to keep is not published yet");
-}
-
 static bool check_point(struct archive *archive, const struct archive_point *point)
 {
     bool is_sound = true;
@@ -174,24 +222,6 @@ static bool check_point(struct archive *archive, const struct archive_point *poi
         is_sound = check_part(archive, &part, point->set);
     }
     return is_sound;
-}
-
-/* Finds out whether a point after that of the set needs an earlier set, because a second archiver
- * has published it or a shard was replaced. */
-static bool find_straggler(struct archive *archive, const struct archive_point *first, bool *exists)
-{
-    struct archive_points points;
-    struct archive_point before = *first;
-    *exists = false;
-    archive_points_begin(&points, archive, first->time_ms);
-    while (!*exists && before.set <= first->set && archive_points_next(&points)) {
-        const struct archive_point *point = &points.current;
-        *exists = point->time_ms > first->time_ms &&
-                  archive_point_falls_behind(point, &before, first->set);
-        before = point->set >= first->set ? *point : before;
-    }
-    archive_points_close(&points);
-    return !points.has_failed || archive_is_damaged(archive);
 }
 
 /* ---- Deleting ---- */
@@ -321,14 +351,11 @@ bool archive_keep_sets(struct archive *archive, struct archive_keep keep, struct
     if (!find_oldest_kept(archive, keep, &oldest)) {
         return false;
     }
-    bool waits = false; /* for the next set */
-    bool is_done = oldest.key == 0
-                       ? trim_first_set(archive)
-                       : archive_set_load(archive, &oldest, &point) &&
-                             find_bypass(archive, &point, &waits) && check_point(archive, &point) &&
-                             (waits || find_straggler(archive, &point, &waits)) &&
-                             (waits || delete_before(archive, &point));
-    *out = is_done && oldest.key != 0 && !waits
+    const bool is_done = oldest.key == 0
+                             ? trim_first_set(archive)
+                             : archive_set_load(archive, &oldest, &point) &&
+                                   check_point(archive, &point) && delete_before(archive, &point);
+    *out = is_done && oldest.key != 0
                ? (struct archive_kept){archive_point_read_time(archive, &point), is_at_cuts(&point)}
                : (struct archive_kept){.from_ms = 0};
     return is_done;

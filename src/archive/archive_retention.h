@@ -39,7 +39,8 @@ struct archive_kept {
 /* Keeps the sets that archive_keep_from chooses, and all that follows the oldest of them. It first
  * reads back and checks everything that the point of that set needs. The next call finishes an
  * interrupted one. No log entry that precedes the snapshots of the oldest set remains. It keeps up
- * to two more sets if only then those snapshots are exactly of the oldest point. */
+ * to two more sets if only then those snapshots are exactly of the oldest point. It also keeps
+ * an earlier set if the points of a second archiver or of a replaced shard still need it. */
 MUST_CHECK bool archive_keep_sets(struct archive *archive, struct archive_keep keep,
                                   struct archive_kept *out);
 

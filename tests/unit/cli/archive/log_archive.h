@@ -7,6 +7,7 @@
 #include "archive/archive_snapshot.h"
 #include "base/mem.h"
 #include "cli/archive/archive.h"
+#include "cli/archive/archiver_internal.h"
 #include "lib/unit.h"
 #include "storage/log/log_checksum.h"
 #include "unit/storage/fixture.h"
@@ -71,6 +72,45 @@ static inline void put_set_from(uint64_t set, uint64_t snapshot_index, uint64_t 
 static inline void put_set(uint64_t set, uint64_t index)
 {
     put_set_from(set, index, index);
+}
+
+static inline uint64_t count_from(uint64_t key)
+{
+    struct archive_cursor cursor;
+    struct archive_object object;
+    uint64_t count = 0;
+    archive_cursor_begin(&cursor, &tree, key);
+    for (; archive_cursor_next(&cursor, &object); count++) {
+        CU_ASSERT(object.key >= key);
+        key = object.key + 1;
+    }
+    CU_ASSERT_FALSE(cursor.has_failed);
+    return count;
+}
+
+static inline void expect_stop(uint64_t after, uint64_t last, enum archive_log_step expected)
+{
+    struct archive_log log;
+    enum archive_log_step step;
+    archive_log_begin(&log, &archive, &group, after);
+    while ((step = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
+        CU_ASSERT_EQUAL(log.current.entry.index, ++after);
+    }
+    CU_ASSERT_EQUAL(after, last);
+    CU_ASSERT_EQUAL(step, expected);
+    archive_log_close(&log);
+}
+
+/* The caller frees it with mem_free. */
+static inline struct archiver *new_archiver(void)
+{
+    struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
+    pthread_condattr_t monotonic;
+    (void)pthread_condattr_init(&monotonic);
+    (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    (void)pthread_cond_init(&archiver->changed, &monotonic);
+    (void)pthread_mutex_init(&archiver->lock, NULL);
+    return archiver;
 }
 
 #endif

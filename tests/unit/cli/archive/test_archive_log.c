@@ -7,7 +7,6 @@
 
 #include "archive/archive_merge.h"
 #include "archive/archive_point.h"
-#include "archive/archive_retention.h"
 #include "archive/archive_snapshot.h"
 #include "base/mem.h"
 #include "cli/archive/archiver_internal.h"
@@ -19,20 +18,6 @@ static uint64_t last_key(uint64_t key_max)
     struct archive_object object;
     CU_ASSERT(archive_tree_find_last(&tree, key_max, &object));
     return object.key;
-}
-
-static uint64_t count_from(uint64_t key)
-{
-    struct archive_cursor cursor;
-    struct archive_object object;
-    uint64_t count = 0;
-    archive_cursor_begin(&cursor, &tree, key);
-    for (; archive_cursor_next(&cursor, &object); count++) {
-        CU_ASSERT(object.key >= key);
-        key = object.key + 1;
-    }
-    CU_ASSERT_FALSE(cursor.has_failed);
-    return count;
 }
 
 UNIT_TEST(archive_tree, finds_keys_across_folders)
@@ -56,19 +41,6 @@ UNIT_TEST(archive_tree, finds_keys_across_folders)
     CU_ASSERT_EQUAL(count_from(0), 4);
     CU_ASSERT_EQUAL(last_key(9999998), 0);
     end();
-}
-
-static void expect_stop(uint64_t after, uint64_t last, enum archive_log_step expected)
-{
-    struct archive_log log;
-    enum archive_log_step step;
-    archive_log_begin(&log, &archive, &group, after);
-    while ((step = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
-        CU_ASSERT_EQUAL(log.current.entry.index, ++after);
-    }
-    CU_ASSERT_EQUAL(after, last);
-    CU_ASSERT_EQUAL(step, expected);
-    archive_log_close(&log);
 }
 
 UNIT_TEST(archive_log, joins_overlaps_and_distinguishes_gaps_from_damage)
@@ -397,96 +369,11 @@ UNIT_TEST(archive_id, a_lost_id_is_replaced_only_if_one_of_the_three_newest_sets
     end();
 }
 
-UNIT_TEST(archive_log, retention_waits_two_sets_for_an_exact_one_and_then_reports_that_it_is_not)
-{
-    struct archive_object oldest;
-    struct archive_kept kept;
-    begin();
-    put_segment(0, 1, 30, 1);
-    put_set(1, 2);
-    put_set(2, 6);
-    for (uint64_t set = 3; set <= 5; set++) {
-        put_set_from(set, 4 * set - 1, 4 * set);
-        CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept));
-        CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == (set < 5 ? 2 : 5));
-        CU_ASSERT_EQUAL(kept.from_ms != 0, set != 4);
-        CU_ASSERT_EQUAL(kept.is_exact, set == 3);
-    }
-    end();
-}
-
-/* A full store has refused the notes, and the archiver has stopped after deleting the manifest. */
-UNIT_TEST(archive_log, a_late_upload_cannot_revive_a_set_that_was_deleted_without_a_note)
-{
-    struct archive_object oldest;
-    struct archive_kept kept;
-    begin();
-    put_segment(0, 1, 20, 1);
-    put_set(1, 2);
-    put_set(2, 12);
-    const struct archive_tree sets = archive_tree_of(&archive, ARCHIVE_SETS, NULL);
-    CU_ASSERT(archive_tree_delete(&sets, 2, UINT64_MAX));
-    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){2, 1}, &kept) && kept.from_ms == 0);
-    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept) && kept.from_ms != 0);
-    put_set(1, 2);
-    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
-    end();
-}
-
-UNIT_TEST(archive_log, an_older_set_stays_while_the_kept_one_lacks_its_log)
-{
-    const struct archive_keep one = {1, 1};
-    struct archive_object oldest;
-    struct archive_kept kept;
-    begin();
-    put_segment(0, 1, 10, 1);
-    put_set(1, 2);
-    put_set(2, 12);
-    CU_ASSERT_FALSE(archive_keep_sets(&archive, one, &kept));
-    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "missing the segment with entry 13"));
-    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 1);
-    put_segment(0, 11, 20, 1);
-    CU_ASSERT(archive_keep_sets(&archive, one, &kept));
-    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
-    expect_stop(12, 20, ARCHIVE_LOG_END);
-    end();
-}
-
-UNIT_TEST(archive_log, a_damaged_log_expires_only_with_its_shard_and_does_not_end_retention)
-{
-    const struct archive_group groups[] = {{3, {{8}}}, {4, {{9}}}}; /* a removed and a new shard */
-    struct archive_object object;
-    struct archive_kept kept;
-    begin();
-    put_segment(0, 1, 20, 1);
-    put_set(1, 2);
-    put_set(2, 12);
-    CU_ASSERT(archive_snapshot_put(&archive, &groups[0],
-                                   &(struct archive_snapshot){.index = 4, .set = 1}));
-    for (uint32_t i = 0; i < 2; i++) {
-        tree = archive_tree_of(&archive, ARCHIVE_LOG, &groups[i]);
-        CU_ASSERT(
-            archive_tree_put(&tree, &(struct archive_object){5, 1, 0, 0}, SLICE_LITERAL("x")));
-    }
-    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept));
-    CU_ASSERT(archive_set_find_oldest(&archive, &object) && object.key == 2);
-    for (uint32_t i = 0; i < 2; i++) {
-        tree = archive_tree_of(&archive, ARCHIVE_LOG, &groups[i]);
-        CU_ASSERT_EQUAL(count_from(0), i);
-    }
-    end();
-}
-
 /* Returns the point after which a repair continues, if the session before it has published one. */
 static uint64_t find_repair_start(uint64_t published)
 {
-    struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
+    struct archiver *archiver = new_archiver();
     struct archiver_session *session = &archiver->session;
-    pthread_condattr_t monotonic;
-    (void)pthread_condattr_init(&monotonic);
-    (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&archiver->changed, &monotonic);
-    (void)pthread_mutex_init(&archiver->lock, NULL);
     archiver->options = &(struct ctl_options){.given = 0};
     archiver->source.location = fixture.directory;
     session->is_repairing = true;

@@ -62,6 +62,86 @@ UNIT_TEST(archive_retention, the_pause_between_repairs_grows_to_a_bound_and_ends
     CU_ASSERT_EQUAL(archiver_plan_repair(&repairs, repairs.due_ms + HOUR), 0);
 }
 
+UNIT_TEST(archive_retention, waits_two_sets_for_an_exact_one_and_then_reports_that_it_is_not)
+{
+    struct archive_object oldest;
+    struct archive_kept kept;
+    begin();
+    put_segment(0, 1, 30, 1);
+    put_set(1, 2);
+    put_set(2, 6);
+    for (uint64_t set = 3; set <= 5; set++) {
+        put_set_from(set, 4 * set - 1, 4 * set);
+        CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept));
+        CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == (set < 5 ? 2 : 5));
+        CU_ASSERT_EQUAL(kept.from_ms != 0, set != 4);
+        CU_ASSERT_EQUAL(kept.is_exact, set == 3);
+    }
+    end();
+}
+
+/* A full store has refused the notes, and the archiver has stopped after deleting the manifest. */
+UNIT_TEST(archive_retention, a_late_upload_cannot_revive_a_set_that_was_deleted_without_a_note)
+{
+    struct archive_object oldest;
+    struct archive_kept kept;
+    begin();
+    put_segment(0, 1, 20, 1);
+    put_set(1, 2);
+    put_set(2, 12);
+    const struct archive_tree sets = archive_tree_of(&archive, ARCHIVE_SETS, NULL);
+    CU_ASSERT(archive_tree_delete(&sets, 2, UINT64_MAX));
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){2, 1}, &kept) && kept.from_ms == 0);
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept) && kept.from_ms != 0);
+    put_set(1, 2);
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
+    end();
+}
+
+UNIT_TEST(archive_retention, an_older_set_stays_while_the_kept_one_lacks_its_log)
+{
+    const struct archive_keep one = {1, 1};
+    struct archive_object oldest;
+    struct archive_kept kept;
+    begin();
+    put_segment(0, 1, 10, 1);
+    put_set(1, 2);
+    put_set(2, 12);
+    CU_ASSERT_FALSE(archive_keep_sets(&archive, one, &kept));
+    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "missing the segment with entry 13"));
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 1);
+    put_segment(0, 11, 20, 1);
+    CU_ASSERT(archive_keep_sets(&archive, one, &kept));
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
+    expect_stop(12, 20, ARCHIVE_LOG_END);
+    end();
+}
+
+UNIT_TEST(archive_retention, a_damaged_log_expires_only_with_its_shard_and_does_not_end_retention)
+{
+    const struct archive_group groups[] = {{3, {{8}}}, {4, {{9}}}}; /* a removed and a new shard */
+    struct archive_object object;
+    struct archive_kept kept;
+    begin();
+    put_segment(0, 1, 20, 1);
+    put_set(1, 2);
+    put_set(2, 12);
+    CU_ASSERT(archive_snapshot_put(&archive, &groups[0],
+                                   &(struct archive_snapshot){.index = 4, .set = 1}));
+    for (uint32_t i = 0; i < 2; i++) {
+        tree = archive_tree_of(&archive, ARCHIVE_LOG, &groups[i]);
+        CU_ASSERT(
+            archive_tree_put(&tree, &(struct archive_object){5, 1, 0, 0}, SLICE_LITERAL("x")));
+    }
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept));
+    CU_ASSERT(archive_set_find_oldest(&archive, &object) && object.key == 2);
+    for (uint32_t i = 0; i < 2; i++) {
+        tree = archive_tree_of(&archive, ARCHIVE_LOG, &groups[i]);
+        CU_ASSERT_EQUAL(count_from(0), i);
+    }
+    end();
+}
+
 static void put_point(uint64_t number, uint64_t previous, int64_t time_ms, uint64_t set)
 {
     const struct archive_point point = {.number = number,
@@ -105,6 +185,35 @@ UNIT_TEST(archive_retention, a_late_set_does_not_expire_the_point_that_the_next_
     }
 }
 
+/* A full store cannot take the next set, so a lower --keep has to free space without one. */
+UNIT_TEST(archive_retention, a_late_set_does_not_keep_the_sets_before_its_predecessor)
+{
+    begin();
+    const struct archive_tree points = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
+    put_segment(0, 1, 30, 1);
+    put_set(10, 9);
+    CU_ASSERT(archive_tree_delete(&points, UINT64_MAX, UINT64_MAX));
+    put_set(1, 2);
+    put_set(2, 6);
+    put_point(12, 2, 15, 10);
+    CU_ASSERT_EQUAL(keep_one_set(), 2);
+    end();
+}
+
+UNIT_TEST(archive_retention, a_point_of_an_earlier_set_keeps_that_set_and_no_older_one)
+{
+    for (uint64_t needed = 1; needed <= 2; needed++) {
+        begin();
+        put_segment(0, 1, 30, 1);
+        put_set(1, 2);
+        put_set(2, 6);
+        put_set(3, 9);
+        put_point(4, 3, 4, needed);
+        CU_ASSERT_EQUAL(keep_one_set(), needed);
+        end();
+    }
+}
+
 UNIT_TEST(archive_retention, lost_manifests_do_not_delay_it)
 {
     for (int has_earlier_point = 0; has_earlier_point < 2; has_earlier_point++) {
@@ -125,10 +234,8 @@ UNIT_TEST(archive_retention, lost_manifests_do_not_delay_it)
 
 UNIT_TEST(archive_retention, a_late_set_does_not_replace_the_first_set_of_a_running_session)
 {
-    struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
+    struct archiver *archiver = new_archiver();
     struct archiver_session *session = &archiver->session;
-    (void)pthread_cond_init(&archiver->changed, NULL);
-    (void)pthread_mutex_init(&archiver->lock, NULL);
     begin();
     put_set(10, 6);
     CU_ASSERT(archiver_read_sets(archiver, &archive) && session->complete_set == 10);
