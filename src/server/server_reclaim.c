@@ -58,8 +58,9 @@ static uint64_t reclaim(void *context, uint64_t size, bool is_settled)
     /* An aborted query frees its memory only after it has next checked its state. No cursor is
      * dropped for that memory meanwhile, as long as half of the reserve is really free. Rows that
      * can be loaded again are freed in any case. */
-    const uint64_t coming = min_u64(search_node_ending_bytes(search), reserve / 2);
     const uint64_t lacking = minus_u64(needed, free_bytes);
+    const uint64_t coming =
+        lacking > 0 ? min_u64(search_node_ending_bytes(search), reserve / 2) : 0;
     cursors_give_way(cursors, max_u64(minus_u64(lacking, coming), min_u64(lacking, reloadable)));
     return max_u64(minus_u64(free_bytes, needed) / 2, reserve / 8);
 }

@@ -96,6 +96,11 @@ uint64_t search_node_stack_bytes(const struct search_node *node)
     return (uint64_t)node->paused_count * SEARCH_STACK_BYTES;
 }
 
+static uint64_t count_running_bytes(const struct search_job *job)
+{
+    return job->task.work.bytes + job->text_bytes;
+}
+
 static uint64_t count_expendable_bytes(const struct search_job *job,
                                        struct memory_shortage shortage)
 {
@@ -103,8 +108,7 @@ static uint64_t count_expendable_bytes(const struct search_job *job,
         return 0;
     }
     if (job->state == JOB_RUNNING) {
-        return job->task.work.bytes + job->text_bytes +
-               (shortage.counts_stacks ? SEARCH_STACK_BYTES : 0);
+        return count_running_bytes(job) + (shortage.counts_stacks ? SEARCH_STACK_BYTES : 0);
     }
     /* A complete part may wait for long until its shard can send it. */
     return shortage.is_settled && job->slots != NULL ? job->part.capacity : 0;
@@ -140,7 +144,7 @@ uint64_t search_node_ending_bytes(const struct search_node *node)
     search_jobs_for_each (job, node) {
         if (job->must_give_way && job->state == JOB_RUNNING &&
             !search_site_is_waiting(&node->site, &job->wait)) {
-            bytes += job->task.work.bytes + job->text_bytes;
+            bytes += count_running_bytes(job);
         }
     }
     return bytes;
