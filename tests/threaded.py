@@ -2,14 +2,13 @@
 """threaded.py -- finds the unit test suites that can start a thread, for ThreadSanitizer.
 
     tests/threaded.py          from the root; prints the directories that have such suites
-    tests/threaded.py BUILD    runs these suites
+    tests/threaded.py BUILD    runs these suites; start it with tests/runner/sanitized.sh
 
 A suite is listed if a chain of names leads from one of its tests to pthread_create. Every mention of
 a function, table or macro counts as a call, so callbacks are followed too. The list can therefore
 hold a suite that starts no thread. The sources must be formatted: definitions begin in column 1.
 """
 
-import os
 import re
 import subprocess
 import sys
@@ -68,9 +67,6 @@ def main():
     if len(sys.argv) == 1:
         print(*found)
         return
-    suppressions = f"suppressions='{Path('tests/runner/tsan.supp').resolve()}'"
-    # By default, each child process that a test lets die would first sleep for a second.
-    os.environ["TSAN_OPTIONS"] = f"atexit_sleep_ms=20 {suppressions} " + os.environ.get("TSAN_OPTIONS", "")
     failed = [name for name, suites in found.items()
               if subprocess.run([f"{sys.argv[1]}/unit-{name}", *suites], check=False).returncode != 0]
     print(f"{len(found) - len(failed)} passed, {len(failed)} failed")

@@ -270,8 +270,8 @@ def programs() -> dict[str, Program]:
     """Within a lane, the programs begin in this order. The last ones are short, or use all cores."""
     found = [*_scripts(), *_long(), *_sanitized_programs(), *_integration(), *_sanitized_units(), *_sources(),
              *_searches(), *_units(),
-             Program("unit-tsan", "tests/threaded.py $BUILD", Tier.LONG, needs="threaded-units", mode="tsan",
-                     minutes=60)]
+             Program("unit-tsan", "tests/runner/sanitized.sh tests/threaded.py $BUILD", Tier.LONG,
+                     needs="threaded-units", mode="tsan", minutes=60)]
     return {program.name: program for program in found}
 
 

@@ -21,7 +21,7 @@ from pathlib import Path
 
 RELEASED = "01113e35"
 # A commit whose lint stage has passed in CI. Advance it only to another such commit.
-PASSED = "f39c0713"
+PASSED = "c966071c"
 # JavaScript and Python files in src must have types unless this commit has them.
 UNTYPED = "680aa60e"
 KEPT = Path("build/lint")
