@@ -6,7 +6,7 @@
 #include "wire/peer_body.h"
 #include "wire/peer_frame.h"
 
-enum { CHECKSUM_AT = 24 };
+enum { NODE_INFO_FIXED_BYTES = 944 };
 
 static void decode_hello(struct slice input)
 {
@@ -19,6 +19,28 @@ static void decode_hello(struct slice input)
         FUZZ_CHECK(hello.name[LIMIT_NODE_NAME_BYTES - 1] == '\0');
         peer_hello_encode(&hello, again);
     }
+}
+
+/* The end of a node info may come from another version, which writes fewer or more fields. This
+ * version's encoding of that end must then survive a second round unchanged. */
+static void check_encoding(const struct peer_message *message, struct slice body,
+                           bool may_be_foreign)
+{
+    struct buf frame = {0};
+    peer_frame_encode(message, &frame);
+    const struct slice whole = buf_slice(&frame);
+    const struct slice again =
+        slice_of(whole.bytes + PEER_FRAME_HEADER_BYTES, whole.size - PEER_FRAME_HEADER_BYTES);
+    if (may_be_foreign && body.size > NODE_INFO_FIXED_BYTES) {
+        struct peer_message second = *message;
+        struct bytes_reader reader = bytes_reader_of(again);
+        FUZZ_CHECK(memcmp(again.bytes, body.bytes, NODE_INFO_FIXED_BYTES) == 0);
+        FUZZ_CHECK(peer_body_get(&reader, PEER_FRAME_NODE_INFO, &second));
+        check_encoding(&second, again, false);
+    } else {
+        FUZZ_CHECK(again.size == body.size && memcmp(again.bytes, body.bytes, body.size) == 0);
+    }
+    buf_deinit(&frame);
 }
 
 static void decode_frame(struct slice input)
@@ -41,12 +63,7 @@ static void decode_frame(struct slice input)
         FUZZ_CHECK(parsed != PARSE_DONE || whole.size >= PEER_FRAME_HEADER_BYTES);
         FUZZ_CHECK(reassembly.bytes.capacity <= 1024 * 1024 + 4 * body.size);
     } else if (peer_frame_decode(&header, body, &scratch, &message) == RESULT_OK) {
-        struct buf again = {0};
-        peer_frame_encode(&message, &again);
-        struct slice bytes = buf_slice(&again);
-        FUZZ_CHECK(bytes.size == PEER_FRAME_HEADER_BYTES + body.size);
-        FUZZ_CHECK(memcmp(bytes.bytes + PEER_FRAME_HEADER_BYTES, body.bytes, body.size) == 0);
-        buf_deinit(&again);
+        check_encoding(&message, body, header.type == PEER_FRAME_NODE_INFO);
     }
     peer_reassembly_deinit(&reassembly);
     peer_frame_scratch_deinit(&scratch);
