@@ -89,8 +89,8 @@ UNIT_TEST(archive_retention, a_late_upload_cannot_revive_a_set_that_was_deleted_
     put_segment(0, 1, 20, 1);
     put_set(1, 2);
     put_set(2, 12);
-    const struct archive_tree sets = archive_tree_of(&archive, ARCHIVE_SETS, NULL);
-    CU_ASSERT(archive_tree_delete(&sets, 2, UINT64_MAX));
+    const struct archive_tree manifests = archive_tree_of(&archive, ARCHIVE_SETS, NULL);
+    CU_ASSERT(archive_tree_delete(&manifests, 2, UINT64_MAX));
     CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){2, 1}, &kept) && kept.from_ms == 0);
     CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept) && kept.from_ms != 0);
     put_set(1, 2);
