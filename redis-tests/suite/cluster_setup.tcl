@@ -6,6 +6,8 @@
 #
 # - Each master is a shard. A shard with a replica gets a third voter, because two nodes cannot
 #   elect a leader after one has died. That voter has leader-priority 0, and the units do not see it.
+#   If restarts of the other two have made it the leader, assert_cluster_state transfers its leadership.
+# - A restart lasts until the node has seen a leader, because the node refuses CLUSTER NODES before.
 # - CLUSTER ADDSLOTS and SETSLOT NODE become QUORUM MOVE-SLOTS.
 # - CONFIG SET appendonly no, which only speeds up Redis's shutdown, is not sent.
 
@@ -79,6 +81,23 @@ proc start_cluster {masters replicas} {
             [list pid $::node_pid(redis_$i) host 127.0.0.1 port $port link [connect $port]]
     }
     settle
+}
+
+rename restart_instance start_again
+proc restart_instance {type id} {
+    start_again $type $id
+    await "instance $id has seen a leader" {[R $id cluster myid] ne {}}
+}
+
+rename assert_cluster_state assert_reported_state
+proc assert_cluster_state {state} {
+    assert_reported_state $state
+    for {set i 0} {$i < $::cluster_replica_nodes} {incr i} {
+        set link [connect $::redis_port(voter_$i)]
+        set heir redis_[expr {[instance_is_killed redis $i] ? $::cluster_master_nodes + $i : $i}]
+        await "voter_$i follows" {[status $link raft_role] eq "follower" || [$link quorum transfer $heir] eq ""}
+        $link close
+    }
 }
 
 # ---- Slots ----
