@@ -32,6 +32,7 @@ enum {
     /* A sender is slow if SLOW_REVIEWS in a row expect it to need more than FINISH_REVIEWS. */
     SLOW_REVIEWS = 3,
     FINISH_REVIEWS = 16,
+    FAVOR_AGAIN_MS = SLOW_REVIEWS * REVIEW_MS, /* as long as a slow sender stays favored */
     PAUSED_MS = 1000,
     RECENT_PAUSE_MS = 10 * 1000,
     TRICKLE_PART = 4096, /* Progress means recent_bytes >= held_bytes / TRICKLE_PART. */
@@ -233,6 +234,10 @@ bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t 
         move_request(connection, INTAKE_QUEUED, find_queue_successor(connection));
     } else if (entry->state == INTAKE_ADMITTED && entry->charge > old_charge &&
                !has_budget(connection)) {
+        if (intake->favored == entry) {
+            /* Otherwise one request after another could be read in part, beyond any budget. */
+            intake->favors_from_ms = connection->transport->loop->now_ms + FAVOR_AGAIN_MS;
+        }
         move_request(connection, INTAKE_QUEUED, intake->queued.next);
     }
     return entry->state != INTAKE_QUEUED;
@@ -376,7 +381,8 @@ static void favor_newest(struct transport *transport, bool searches)
     struct intake *intake = &transport->intake;
     const uint64_t now_ms = transport->loop->now_ms;
     if ((now_ms >= intake->favors_until_ms && !intake->awaits_memory) || intake->favored != NULL ||
-        list_is_empty(&intake->queued) || find_budget(transport) == 0) {
+        now_ms < intake->favors_from_ms || list_is_empty(&intake->queued) ||
+        find_budget(transport) == 0) {
         return;
     }
     struct connection *newest = NULL;
