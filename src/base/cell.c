@@ -8,14 +8,17 @@ enum { POISON = 0xdb, SPARE_BYTES_MAX = 32 * 1024 * 1024, FORCED_BYTES_MAX = 256
 static bool moves_every_cell;
 static bool maps_large_cells;
 static size_t spare_bytes; /* freed into the heap with their pages, and not allocated again */
+static size_t heap_bytes;
 
 static void note_taken(size_t size)
 {
+    heap_bytes += size;
     spare_bytes -= size < spare_bytes ? size : spare_bytes;
 }
 
 static void note_unused(void *memory, size_t size)
 {
+    heap_bytes -= size < heap_bytes ? size : heap_bytes;
     if (spare_bytes < SPARE_BYTES_MAX) {
         spare_bytes += size;
     } else {
@@ -33,6 +36,11 @@ void cell_free_in_heap(void *memory, size_t size)
 {
     note_unused(memory, size);
     mem_free(memory);
+}
+
+size_t cell_heap_bytes(void)
+{
+    return heap_bytes;
 }
 
 void *cell_resize(void *memory, size_t size, size_t new_size)

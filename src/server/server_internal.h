@@ -98,7 +98,7 @@ struct server_release {
     struct release_schedule schedule;
     bool is_compacting;
     size_t seen_slab_bytes; /* slab_active_bytes when its growth was last looked at */
-    uint64_t loaded_bytes;  /* of the cold values since then that are too large for slabs */
+    size_t seen_heap_bytes; /* of the large cells and the indexes at that time */
     uint64_t urgent_cells;  /* that the running pass still owes for that growth */
     enum purge_phase phase;
     uint64_t save_until_ms; /* a purge waits for its snapshot until then */
@@ -248,8 +248,7 @@ uint64_t server_reclaim_query_bytes(const struct server *server);
  * and returns when it needs the next one, or UINT64_MAX. */
 void server_release_watch(struct server *server);
 uint64_t server_release_turn(struct server *server);
-/* A cold value of this size is loaded. Further ones wait while compaction has fallen behind. */
-void server_release_note_load(struct server *server, size_t bytes);
+/* Whether loads of cold values must wait, because compaction has fallen behind. */
 bool server_release_holds_loads(const struct server *server);
 /* The host's purge_memory and is_purged (replica/host.h). */
 uint64_t server_release_purge(void *context);

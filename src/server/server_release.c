@@ -4,6 +4,7 @@
  * The keyspace's housekeeping frees deleted values and returns empty slabs. This file adds early
  * snapshots, compaction and trims of the heap.
  */
+#include "base/cell.h"
 #include "base/min_max.h"
 #include "base/queue_memory.h"
 #include "command/search/search_node.h"
@@ -103,31 +104,28 @@ static uint64_t step_at_pace(struct server *server)
     return server->loop.now_ms + (wait_us + 999) / 1000;
 }
 
-void server_release_note_load(struct server *server, size_t bytes)
-{
-    server->release.loaded_bytes += bytes > SLAB_PIECE_BYTES_MAX ? bytes : 0;
-    server->untrimmed_bytes += bytes;
-}
-
 bool server_release_holds_loads(const struct server *server)
 {
     return server->release.urgent_cells > 0 && !replica_is_paused(server->loop.replica);
 }
 
-/* Begins or speeds up a pass if the slabs grow faster than the node can afford. Large cold values
- * count as growth, because they cannot use the gaps that the displaced small ones leave. */
+/* Begins or speeds up a pass if the data's memory grows faster than the node can afford. Large
+ * values and indexes count too, because they cannot use the gaps that displaced values leave. */
 static void watch_growth(struct server *server)
 {
     struct server_release *release = &server->release;
-    size_t seen_bytes = release->seen_slab_bytes;
-    size_t bytes = slab_active_bytes();
-    const uint64_t grown_bytes = minus_u64(bytes, seen_bytes) + release->loaded_bytes;
+    const size_t slab_bytes = slab_active_bytes();
+    const size_t heap_bytes =
+        cell_heap_bytes() + search_node_lasting_bytes(replica_search(server->loop.replica));
+    const uint64_t grown_bytes = minus_u64(slab_bytes, release->seen_slab_bytes) +
+                                 minus_u64(heap_bytes, release->seen_heap_bytes);
     if (grown_bytes < GROWTH_STEP_BYTES) {
-        release->seen_slab_bytes = min_u64(bytes, seen_bytes);
+        release->seen_slab_bytes = min_u64(slab_bytes, release->seen_slab_bytes);
+        release->seen_heap_bytes = min_u64(heap_bytes, release->seen_heap_bytes);
         return;
     }
-    release->seen_slab_bytes = bytes;
-    release->loaded_bytes = 0;
+    release->seen_slab_bytes = slab_bytes;
+    release->seen_heap_bytes = heap_bytes;
     if (!server->config->compacts_memory) {
         return;
     }

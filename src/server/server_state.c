@@ -176,7 +176,7 @@ static void report_rows(struct server *server)
     }
     for (struct state_store_row row; state_store_take_row(server->state, &row);) {
         const struct slice value = buf_slice(&row.value);
-        server_release_note_load(server, value.size);
+        server->untrimmed_bytes += value.size;
         if (replica_on_row_read(server->loop.replica, row.number,
                                 row.result == RESULT_OK ? &value : NULL) != RESULT_OK) {
             stop_for_row(server, row.result);

@@ -122,6 +122,7 @@ def test_reads_of_values_of_another_size_stay_within_the_memory_of_a_container(n
                 for batch in range(330):
                     pairs = [word for name in names(size, batch) for word in (name, b"v" * size)]
                     eventually("the values are stored", lambda pairs=pairs: node.ask("MSET", *pairs))
+                    assert figure(node, "allocator_frag_bytes") < 64 * MB
             node.ask("SAVE")
             with ThreadPoolExecutor(8) as pool:
                 list(pool.map(read, range(8)))

@@ -83,6 +83,24 @@ UNIT_TEST(server_release, a_node_that_is_short_of_memory_compacts_as_its_slabs_g
     end();
 }
 
+UNIT_TEST(server_release, a_node_that_is_short_of_memory_compacts_as_large_values_arrive)
+{
+    enum { VALUE_BYTES = 2 * 1024 * 1024 };
+    struct node *node = start_with_key("");
+    make_slabs_sparse();
+    uintptr_t address = address_of_key(node);
+    node->server.memory.usable_bytes = 1;
+    node->server.release.seen_slab_bytes = slab_active_bytes();
+    node->server.release.seen_heap_bytes = cell_heap_bytes();
+    (void)server_release_turn(&node->server);
+    CU_ASSERT_EQUAL(address_of_key(node), address);
+    void *value = cell_alloc(VALUE_BYTES);
+    (void)server_release_turn(&node->server);
+    CU_ASSERT(address_of_key(node) != address);
+    cell_free(value, VALUE_BYTES);
+    end();
+}
+
 UNIT_TEST(server_release, purge_saves_removed_keys_and_compacts_before_it_replies)
 {
     struct node *node = start_with_key("memory-compaction no");
