@@ -39,8 +39,8 @@ static inline size_t cell_size(size_t size)
 void *cell_alloc_in_heap(size_t size) __attribute__((malloc, returns_nonnull, alloc_size(1)));
 void cell_free_in_heap(void *memory, size_t size);
 
-/* Returns the bytes of all cells in the heap. The figure is too low after blocks from mem_alloc
- * were freed as cells, so use it only to measure growth. */
+/* Returns roughly how many bytes the cells in the heap take. Freeing a block from mem_alloc as a
+ * cell also lowers the figure, so use it only to measure growth. */
 size_t cell_heap_bytes(void);
 
 /* Returns size bytes (at least 1), uninitialised, at a multiple of 8. */

@@ -32,7 +32,6 @@ enum {
     /* A sender is slow if SLOW_REVIEWS in a row expect it to need more than FINISH_REVIEWS. */
     SLOW_REVIEWS = 3,
     FINISH_REVIEWS = 16,
-    FAVOR_AGAIN_MS = SLOW_REVIEWS * REVIEW_MS, /* as long as a slow sender stays favored */
     PAUSED_MS = 1000,
     RECENT_PAUSE_MS = 10 * 1000,
     TRICKLE_PART = 4096, /* Progress means recent_bytes >= held_bytes / TRICKLE_PART. */
@@ -196,6 +195,14 @@ static struct list *find_queue_successor(const struct connection *connection)
     return first_slowed == queued ? queued : first_slowed->next;
 }
 
+/* A favored request that returns to the queue keeps what it has read. Hundreds of them would
+ * exhaust the memory, so together they may read only about one budget in RECENT_PAUSE_MS. */
+static void delay_favors(struct transport *transport, uint64_t held_bytes)
+{
+    const uint64_t delay_ms = held_bytes * RECENT_PAUSE_MS / (find_budget(transport) + 1);
+    transport->intake.favors_from_ms = transport->loop->now_ms + min_u64(delay_ms, PAUSED_MS);
+}
+
 void intake_end(struct connection *connection)
 {
     struct intake_entry *entry = &connection->intake;
@@ -235,8 +242,7 @@ bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t 
     } else if (entry->state == INTAKE_ADMITTED && entry->charge > old_charge &&
                !has_budget(connection)) {
         if (intake->favored == entry) {
-            /* Otherwise one request after another could be read in part, beyond any budget. */
-            intake->favors_from_ms = connection->transport->loop->now_ms + FAVOR_AGAIN_MS;
+            delay_favors(connection->transport, held_bytes);
         }
         move_request(connection, INTAKE_QUEUED, intake->queued.next);
     }

@@ -28,7 +28,7 @@ struct intake {
     uint64_t expected_bytes;               /* the sum of all requests' sizes */
     const struct intake_entry *largest; /* of the admitted requests at the last review, or NULL */
     const struct intake_entry *favored; /* admitted ahead of the queue, or NULL */
-    uint64_t favors_from_ms;
+    uint64_t favors_from_ms;            /* No request is favored before this time. */
     uint64_t favors_until_ms;
     uint64_t reviewed_ms;
     uint64_t warn_at_ms;

@@ -54,8 +54,8 @@ bool release_schedule_wants_snapshot(const struct release_schedule *schedule);
 /* Whether the slabs are sparse enough to justify a compaction pass. */
 bool release_schedule_wants_pass(const struct release_schedule *schedule);
 
-/* How many cells compaction must look at now, whatever that costs, because the data has taken
- * grown_bytes more while the slabs' gaps take much of the node's free memory. Otherwise 0. */
+/* Returns how many cells compaction must visit at once after the data has grown by grown_bytes.
+ * Returns 0 unless the gaps in the slabs take much of the node's free memory. */
 uint64_t release_schedule_urgent_cells(const struct release_schedule *schedule,
                                        uint64_t grown_bytes);
 

@@ -97,9 +97,10 @@ enum purge_phase { PURGE_NONE, PURGE_SAVING, PURGE_COMPACTING };
 struct server_release {
     struct release_schedule schedule;
     bool is_compacting;
-    size_t seen_slab_bytes; /* slab_active_bytes when its growth was last looked at */
-    size_t seen_heap_bytes; /* of the large cells and the indexes at that time */
-    uint64_t urgent_cells;  /* that the running pass still owes for that growth */
+    /* Growth is measured from these sizes of the slabs, and of large cells and search indexes. */
+    size_t seen_slab_bytes;
+    size_t seen_heap_bytes;
+    uint64_t urgent_cells; /* The running pass must visit so many cells to make up for growth. */
     enum purge_phase phase;
     uint64_t save_until_ms; /* a purge waits for its snapshot until then */
     uint64_t purges_wanted;
@@ -248,7 +249,7 @@ uint64_t server_reclaim_query_bytes(const struct server *server);
  * and returns when it needs the next one, or UINT64_MAX. */
 void server_release_watch(struct server *server);
 uint64_t server_release_turn(struct server *server);
-/* Whether loads of cold values must wait, because compaction has fallen behind. */
+/* Returns whether loads of cold values must wait because compaction has fallen behind. */
 bool server_release_holds_loads(const struct server *server);
 /* The host's purge_memory and is_purged (replica/host.h). */
 uint64_t server_release_purge(void *context);

@@ -110,7 +110,8 @@ bool server_release_holds_loads(const struct server *server)
 }
 
 /* Begins or speeds up a pass if the data's memory grows faster than the node can afford. Large
- * values and indexes count too, because they cannot use the gaps that displaced values leave. */
+ * values and search indexes count too, because they cannot reuse the gaps that small values leave
+ * in the slabs when they are evicted or dropped. */
 static void watch_growth(struct server *server)
 {
     struct server_release *release = &server->release;
