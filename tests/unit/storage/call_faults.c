@@ -335,10 +335,10 @@ int unlink(const char *path)
     return call_faults_strike("unlink") ? -1 : real(path);
 }
 
-int mkdir(const char *path, mode_t mode)
+/* ThreadSanitizer calls mkdir for its log_path before it is ready to run instrumented code. */
+__attribute__((no_sanitize_thread)) int mkdir(const char *path, mode_t mode)
 {
-    FIND_REAL(mkdir);
-    return call_faults_strike("mkdir") ? -1 : real(path, mode);
+    return is_on && call_faults_strike("mkdir") ? -1 : mkdirat(AT_FDCWD, path, mode);
 }
 
 int rmdir(const char *path)
