@@ -26,12 +26,13 @@ UNIT_TEST(sqlite_library, a_child_inherits_no_mutex_that_another_thread_holds)
     sqlite_library_guard_forks();
     CU_ASSERT_FATAL(sem_init(&is_held, 0, 0) == 0);
     CU_ASSERT_FATAL(pthread_create(&thread, NULL, hold_main_mutex, &is_held) == 0);
+    /* ThreadSanitizer would report a joinable thread as leaked in the child. */
+    (void)pthread_detach(thread);
     (void)sem_wait(&is_held);
     const pid_t child = fork();
     if (child == 0) {
         _exit(sqlite3_mutex_try(sqlite3_mutex_alloc(SQLITE_MUTEX_STATIC_MAIN)) != SQLITE_OK);
     }
     CU_ASSERT(waitpid(child, &status, 0) == child && status == 0);
-    (void)pthread_join(thread, NULL);
     (void)sem_destroy(&is_held);
 }
