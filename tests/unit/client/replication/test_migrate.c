@@ -157,7 +157,8 @@ UNIT_TEST(client_migrate, a_write_that_comes_between_is_not_lost)
     /* One that is on its way into the log when the key is to be deleted. */
     answer(REMOTE_CALL_WAITS, "");
     CU_ASSERT_STRING_EQUAL(ask(&client, "MIGRATE h 1 k 0 9"), "");
-    lab_client_say(&other, "SET k newer");
+    lab_disk_stall(&other.node->disk, lab.now_ms, 50);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&other, "SET k newer", 10), "");
     answer(REMOTE_CALL_ANSWERED, "+OK\r\n+OK\r\n");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 100), CHANGED);
     CU_ASSERT_STRING_EQUAL(ask(&other, "GET k"), "+OK\r\n$5\r\nnewer\r\n");

@@ -124,15 +124,19 @@ UNIT_TEST(leader_priority, a_node_that_is_not_ready_does_not_get_it)
 
 UNIT_TEST(leader_priority, a_node_that_lags_does_not_get_it)
 {
-    open_with(5, 100, 200, 100);
-    second->disk.delay_ms_max = 4000;
-    for (int i = 0; i < LONG_MS / 100; i++) {
-        expect(&clients[first->number], "SET k v", "+OK\r\n");
-        lab_run_for(&lab, 100);
-        CU_ASSERT_EQUAL_FATAL(first->replica->status.transfer_to, RAFT_ID_NONE);
+    /* With the steady delay, only the node's match index shows that it lags. */
+    for (int is_steady = 0; is_steady < 2; is_steady++) {
+        open_with(5, 100, 200, 100);
+        second->disk.delay_ms_min = is_steady ? 1800 : 0;
+        second->disk.delay_ms_max = is_steady ? 0 : 4000;
+        for (int i = 0; i < LONG_MS / 100; i++) {
+            expect(&clients[first->number], "SET k v", "+OK\r\n");
+            lab_run_for(&lab, 100);
+            CU_ASSERT_EQUAL_FATAL(first->replica->status.transfer_to, RAFT_ID_NONE);
+        }
+        CU_ASSERT_PTR_EQUAL(lab_leader(&lab), first);
+        close_three();
     }
-    CU_ASSERT_PTR_EQUAL(lab_leader(&lab), first);
-    close_three();
 }
 
 UNIT_TEST(leader_priority, a_node_without_a_majority_does_not_get_it)
