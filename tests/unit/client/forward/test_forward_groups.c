@@ -111,13 +111,16 @@ UNIT_TEST(forward_groups, each_member_has_its_own_budget_for_growth)
 
 UNIT_TEST(forward_groups, a_script_that_needs_a_dead_shard_fails_alone)
 {
-    for (uint32_t odd_one = 0; odd_one < CLIENTS; odd_one += 5) {
+    static const char *const scripts[] = {
+        "EVAL redis.call('INCR','a')redis.call('DEL',redis.call('GET',KEYS[3])) 3 a b {a}next",
+        "EVAL redis.call('INCR','a')redis.call('DEL','c') 2 a b"};
+    for (uint32_t i = 0; i < 4; i++) {
+        const uint32_t odd_one = i % 2 * 5;
         open_clients();
         forward_lab_expect(&clients[0], "SET {a}next c", "+OK");
         lab_crash(shard_lab_leader(1));
         shard_lab_expect(0, "GET c", "-CLUSTERDOWN");
-        say_all(odd_one, "EVAL redis.call('INCR','a')redis.call('DEL',redis.call('GET',KEYS[3])) "
-                         "3 a b {a}next");
+        say_all(odd_one, scripts[i / 2]);
         expect_numbers(odd_one, 300);
         EXPECT_TEXT(lab_client_hear(&clients[odd_one], 10000), "-CLUSTERDOWN shard 1...");
         forward_lab_expect(&clients[0], "GET a", "$1 7");
