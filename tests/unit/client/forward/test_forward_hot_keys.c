@@ -117,6 +117,12 @@ UNIT_TEST(forward_hot_keys, a_late_try_has_time_for_its_second_lock_after_a_movi
     forwarding->progress_ms = 0;
     forward_item_at(forwarding, 0)->taken_ms -=
         shard_lab_leader(2)->replica->options.request_timeout_ms;
+    /* Excused time also extends the try's own deadline, which is later than the command's. */
+    shard_lab_run(500);
+    const uint64_t deadline_ms = forwarding->run->deadline_ms;
+    CU_ASSERT(deadline_ms > run_deadline_ms(forwarding->run) + 10);
+    run_excuse(forwarding->run, 10);
+    CU_ASSERT_EQUAL(forwarding->run->deadline_ms, deadline_ms + 10);
     await_first_writer();
     CU_ASSERT_EQUAL(lab_client_hear(&writers[0], 0)[0], ':');
     close_writers();

@@ -106,6 +106,27 @@ UNIT_TEST(replica_expiry, neither_a_stepped_clock_nor_a_new_leader_moves_a_ttl)
     close_three();
 }
 
+/* The node is elected before it applies the last entry, so only its log shows the latest stamp. */
+UNIT_TEST(replica_expiry, a_ttl_runs_after_a_restart_with_a_clock_that_was_set_back)
+{
+    lab_open(&lab, &(struct lab_options){.nodes_count = 1, .seed = 3});
+    struct lab_node *node = lab_run_to_leader(&lab, 3000);
+    lab_run_for(&lab, 20000);
+    client = (struct lab_client){0};
+    lab_client_open(&client, node, NULL);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&client, "SET a 1 PX 1000", 10), "+OK\r\n");
+    lab_client_deinit(&client);
+    lab_crash(node);
+    CU_ASSERT(node->disk.commit_index < lab_disk_last_index(&node->disk));
+    node->wall_offset_ms = -HOUR_MS;
+    lab_start(node);
+    lab_run_for(&lab, 3000);
+    client = (struct lab_client){0};
+    lab_client_open(&client, node, NULL);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&client, "GET a", 100), "$-1\r\n");
+    close_three();
+}
+
 /* An idle leader moves the clock once for each time that something falls due, and no more. */
 UNIT_TEST(replica_expiry, an_idle_leader_appends_only_what_is_due)
 {
