@@ -100,7 +100,7 @@ struct server_release {
     /* Growth is measured from these sizes of the slabs, and of large cells and search indexes. */
     size_t seen_slab_bytes;
     size_t seen_heap_bytes;
-    uint64_t urgent_cells; /* The running pass must visit so many cells to make up for growth. */
+    uint64_t urgent_cells; /* The running pass visits this many cells to make up for growth. */
     enum purge_phase phase;
     uint64_t save_until_ms; /* a purge waits for its snapshot until then */
     uint64_t purges_wanted;

@@ -431,8 +431,7 @@ bool joint_is_in_doubt(const struct joint *joint)
     for (uint32_t i = 0; i <= joint->shares_count; i++) {
         const struct open_call *open =
             i == joint->shares_count ? joint->decision : joint->shares[i].finish;
-        if (open != NULL && calls_answer(open) != NULL &&
-            calls_answer(open)->outcome == CALL_UNKNOWN) {
+        if (calls_answer(open) != NULL && calls_answer(open)->outcome == CALL_UNKNOWN) {
             return true;
         }
     }

@@ -137,7 +137,7 @@ bool run_take_replies(struct run *run, struct share *share, const struct call_an
 void run_unlock(struct replica *replica, const struct call_origin *origin,
                 const struct open_call *lock)
 {
-    const struct call_answer *answer = lock == NULL ? NULL : calls_answer(lock);
+    const struct call_answer *answer = calls_answer(lock);
     enum call_outcome outcome = answer == NULL ? CALL_UNSENT : answer->outcome;
     if (outcome == CALL_DONE || outcome == CALL_CHANGED || outcome == CALL_TOO_LARGE ||
         outcome == CALL_REPEATED || outcome == CALL_UNKNOWN) {

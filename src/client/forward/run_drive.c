@@ -151,7 +151,7 @@ static const struct share *take_first_answers(struct run *run)
     const struct share *failed = NULL;
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
-        const struct call_answer *answer = share->first == NULL ? NULL : calls_answer(share->first);
+        const struct call_answer *answer = calls_answer(share->first);
         if (answer == NULL) {
             continue;
         }
@@ -515,7 +515,7 @@ void run_give_up(struct run *run)
                                        : run->phase == PHASE_DECIDE ? run->decision
                                        : run->phase == PHASE_FINISH ? share->call
                                                                     : NULL;
-        const struct call_answer *answer = open == NULL ? NULL : calls_answer(open);
+        const struct call_answer *answer = calls_answer(open);
         if (answer != NULL && answer->outcome == CALL_UNKNOWN) {
             run_end_by(run, answer, share->shard);
             return;

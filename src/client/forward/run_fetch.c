@@ -16,7 +16,7 @@ static const struct open_call *find_source(const struct run *run, uint32_t posit
         return position == 0 ? run->decision : share->call;
     }
     if (run->phase == PHASE_STEP) { /* a LOCK of that phase has no replies */
-        const struct call_answer *answer = share->call == NULL ? NULL : calls_answer(share->call);
+        const struct call_answer *answer = calls_answer(share->call);
         *kind = answer != NULL && answer->is_read ? CALL_READ : CALL_RUN;
         return share->call;
     }

@@ -170,7 +170,7 @@ void calls_give_up_when_down(struct open_call *open)
 
 const struct call_answer *calls_answer(const struct open_call *open)
 {
-    return open->is_answered ? &open->answer : NULL;
+    return open != NULL && open->is_answered ? &open->answer : NULL;
 }
 
 struct clock_offset calls_clock_offset(const struct open_call *open)

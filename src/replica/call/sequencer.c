@@ -183,13 +183,13 @@ static bool is_finished(const struct replica *replica, uint32_t shard, const str
     if (call_map_target(replica, shard) == 0) {
         return replica->shards->catalog->version >= ticket->catalog;
     }
-    const struct call_answer *answer = ticket->call == NULL ? NULL : calls_answer(ticket->call);
+    const struct call_answer *answer = calls_answer(ticket->call);
     return answer != NULL && answer->outcome == CALL_DONE;
 }
 
 static bool has_failed(const struct ticket *ticket)
 {
-    const struct call_answer *answer = ticket->call == NULL ? NULL : calls_answer(ticket->call);
+    const struct call_answer *answer = calls_answer(ticket->call);
     return ticket->call == NULL || (answer != NULL && answer->outcome != CALL_DONE);
 }
 

@@ -141,7 +141,7 @@ void definitions_end_request(struct definition_request *request)
 /* A call that has provably not run, for example because of a lock, is followed by another. */
 static void drive_call(struct replica *replica, struct definition_request *request)
 {
-    const struct call_answer *answer = request->call == NULL ? NULL : calls_answer(request->call);
+    const struct call_answer *answer = calls_answer(request->call);
     if (request->call == NULL && replica->now_ms >= request->due_ms &&
         calls_can_reach(replica, SHARD_FIRST)) {
         request->call = calls_open(replica, SHARD_FIRST, false, NULL);

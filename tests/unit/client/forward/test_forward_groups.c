@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "client/executor_internal.h"
-#include "client/forward/forward.h"
+#include "client/forward/forward_internal.h"
 #include "lib/unit_text.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
@@ -183,6 +183,21 @@ UNIT_TEST(forward_groups, a_guest_leaves_a_host_that_waits_for_another_key)
     lab_start(home);
     forward_lab_heal();
     EXPECT_TEXT(lab_client_hear(&clients[0], 3000), ":2\r\n");
+    close_clients();
+    forward_lab_close();
+}
+
+/* After three restarts, a script locks whole shards. It probes them before it opens a decision. */
+UNIT_TEST(forward_groups, a_guest_leaves_a_host_that_probes_a_stalled_shard)
+{
+    open_clients();
+    lab_disk_stall(&shard_lab_leader(2)->disk, shard_lab_leader(2)->lab->now_ms, 2000);
+    clients[0].session->forwarding->tries.restarts = 3;
+    say_all(CLIENTS, NULL);
+    shard_lab_run(500);
+    CU_ASSERT_EQUAL(clients[0].session->forwarding->run->phase, PHASE_PROBE);
+    CU_ASSERT_EQUAL(clients[1].session->forwarding->run->phase, PHASE_GUEST);
+    expect_numbers(CLIENTS, 3000);
     close_clients();
     forward_lab_close();
 }
