@@ -105,7 +105,7 @@ UNIT_TEST(received_file, resumes_only_if_the_file_has_what_the_note_says)
     static const struct {
         off_t size; /* that the file is given, of the 4 bytes that were received */
         uint64_t kept;
-    } cases[] = {{3, 0}, {4, 4}, {9, 4}};
+    } cases[] = {{0, 0}, {3, 0}, {4, 4}, {9, 4}};
     char path[PATH_MAX];
     struct received_file file;
     fixture_init(&fixture);
