@@ -246,3 +246,21 @@ UNIT_TEST(transfer, an_undone_change_of_a_large_value_sends_nothing)
     CU_ASSERT_EQUAL(transfer_lab_differences(&lab), 0);
     transfer_lab_close(&lab);
 }
+
+UNIT_TEST(transfer, an_entry_below_the_last_sent_one_arrives_after_xsetid)
+{
+    struct transfer_lab lab;
+    transfer_lab_open(&lab, 1);
+    transfer_lab_run(&lab, "XADD k 1 f v");
+    transfer_lab_run(&lab, "XADD k 9 f v");
+    transfer_lab_start(&lab, 1);
+    transfer_lab_level(&lab);
+    /* Unlike XDEL, a trim does not raise the greatest deleted ID, which limits XSETID. */
+    transfer_lab_run(&lab, "XTRIM k MAXLEN 0");
+    transfer_lab_run(&lab, "XSETID k 2");
+    transfer_lab_run(&lab, "XADD k 3 f v");
+    transfer_sender_finish(lab.sender);
+    transfer_lab_level(&lab);
+    CU_ASSERT_EQUAL(lab.refusals + transfer_lab_differences(&lab), 0);
+    transfer_lab_close(&lab);
+}
