@@ -124,7 +124,7 @@ void calls_give_up_when_down(struct open_call *open);
  * still takes effect at most once, so its origin and its shard must not have changed. */
 void calls_resume(struct replica *replica, struct open_call *open);
 
-/* NULL until it is answered, and if open is NULL. Borrowed until calls_close. */
+/* Returns NULL if open is NULL or has no answer yet. The answer is borrowed until calls_close. */
 const struct call_answer *calls_answer(const struct open_call *open);
 
 /* Frees the answer to a read, except for its outcome, token, whole_size and trace. */

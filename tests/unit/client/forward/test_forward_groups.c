@@ -187,7 +187,8 @@ UNIT_TEST(forward_groups, a_guest_leaves_a_host_that_waits_for_another_key)
     forward_lab_close();
 }
 
-/* After three restarts, a script locks whole shards. It probes them before it opens a decision. */
+/* A script that has had to begin again three times locks whole shards. It probes them before it
+ * opens a decision. */
 UNIT_TEST(forward_groups, a_guest_leaves_a_host_that_probes_a_stalled_shard)
 {
     open_clients();

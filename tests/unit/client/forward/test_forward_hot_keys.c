@@ -117,7 +117,7 @@ UNIT_TEST(forward_hot_keys, a_late_try_has_time_for_its_second_lock_after_a_movi
     forwarding->progress_ms = 0;
     forward_item_at(forwarding, 0)->taken_ms -=
         shard_lab_leader(2)->replica->options.request_timeout_ms;
-    /* Excused time also extends the try's own deadline, which is later than the command's. */
+    /* Time that does not count against request-timeout also extends the try's own deadline. */
     shard_lab_run(500);
     const uint64_t deadline_ms = forwarding->run->deadline_ms;
     CU_ASSERT(deadline_ms > run_deadline_ms(forwarding->run) + 10);

@@ -255,7 +255,7 @@ UNIT_TEST(transfer, an_entry_below_the_last_sent_one_arrives_after_xsetid)
     transfer_lab_run(&lab, "XADD k 9 f v");
     transfer_lab_start(&lab, 1);
     transfer_lab_level(&lab);
-    /* Unlike XDEL, a trim does not raise the greatest deleted ID, which limits XSETID. */
+    /* XSETID cannot go below the greatest deleted ID. XDEL raises that ID, but XTRIM does not. */
     transfer_lab_run(&lab, "XTRIM k MAXLEN 0");
     transfer_lab_run(&lab, "XSETID k 2");
     transfer_lab_run(&lab, "XADD k 3 f v");

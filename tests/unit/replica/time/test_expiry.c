@@ -106,8 +106,8 @@ UNIT_TEST(replica_expiry, neither_a_stepped_clock_nor_a_new_leader_moves_a_ttl)
     close_three();
 }
 
-/* The node is elected before it applies the last entry, so only its log shows the latest stamp. */
-UNIT_TEST(replica_expiry, a_ttl_runs_after_a_restart_with_a_clock_that_was_set_back)
+/* The node is elected before it applies the last entry, so only its log has that timestamp. */
+UNIT_TEST(replica_expiry, a_key_expires_after_a_restart_with_the_clock_set_back)
 {
     lab_open(&lab, &(struct lab_options){.nodes_count = 1, .seed = 3});
     struct lab_node *node = lab_run_to_leader(&lab, 3000);
