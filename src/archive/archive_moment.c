@@ -188,6 +188,24 @@ struct omissions {
     struct log_hit hits[LIMIT_SHARDS];
 };
 
+/* The archived log of an idle shard ends early, so only the points have its later marks. They show
+ * whether a clock that was set back has reached the time again, or was set forward over it. */
+static bool follow_idle_marks(const struct archive_moment *moment,
+                              const struct archive_group *group, struct log_search *entries)
+{
+    struct archive_points points;
+    archive_points_begin(&points, moment->archive, moment->before.point.time_ms + 1);
+    while (entries->last.time_ms <= moment->until_ms && archive_points_next(&points)) {
+        const struct archive_part *part = archive_point_group_part(&points.current, group);
+        if (part != NULL && part->cut >= entries->last.index && part->mark.time.is_known) {
+            log_search_advance(entries, &part->mark.time);
+        }
+    }
+    const bool is_read = !points.has_failed || archive_is_damaged(moment->archive);
+    archive_points_close(&points);
+    return is_read;
+}
+
 /* Reads the group's log after the index, until it has passed both the time and that mark. Damage
  * after the point must not prevent its restore, so it is skipped. */
 static bool find_omission(const struct archive_moment *moment, const struct archive_group *group,
@@ -207,6 +225,10 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
         first = first.index == 0 ? entries.last : first;
     }
     archive_log_close(&log);
+    if (step == ARCHIVE_LOG_END && log_time_step(first.offset_ms, entries.last.offset_ms) < 0 &&
+        !follow_idle_marks(moment, group, &entries)) {
+        return false;
+    }
     log_search_end(&entries);
     const struct log_hit *hit = &entries.hits[entries.count - (entries.count > 0)];
     if (hit->changed > first.index &&

@@ -145,6 +145,25 @@ static void cross_step(struct log_search *search, const struct log_time *time)
     search->has_hit = is_after;
 }
 
+void log_search_advance(struct log_search *search, const struct log_time *time)
+{
+    struct log_hit *last = &search->last;
+    if (last->index != 0 && log_time_step(last->offset_ms, time->offset_ms) != 0) {
+        cross_step(search, time);
+    } else if (last->index != 0 && !search->has_hit && last->time_ms <= search->until_ms &&
+               search->until_ms < log_time_now(time)) {
+        last->outage_ms = time->term != search->term ? log_time_now(time) - last->time_ms : 0;
+        add_hit(search, time->offset_ms);
+        search->has_hit = true;
+    }
+    search->term = time->term;
+    *last = (struct log_hit){.index = last->index,
+                             .changed = last->changed,
+                             .offset_ms = time->offset_ms,
+                             .time_ms = log_time_now(time),
+                             .mark = time->mark};
+}
+
 void log_search_take(struct log_search *search, const struct log_time *time,
                      const struct raft_entry *entry)
 {
@@ -155,23 +174,13 @@ void log_search_take(struct log_search *search, const struct log_time *time,
         last->index = last->index == 0 ? 0 : entry->index;
         return;
     }
-    if (last->index != 0 && log_time_step(last->offset_ms, time->offset_ms) != 0) {
-        cross_step(search, time);
-    } else if (last->index != 0 && !search->has_hit && last->time_ms <= search->until_ms &&
-               search->until_ms < log_time_now(time)) {
-        last->outage_ms = time->term != search->term ? log_time_now(time) - last->time_ms : 0;
-        add_hit(search, time->offset_ms);
-        search->has_hit = true;
+    log_search_advance(search, time);
+    if (last->index == 0 || header.batches_count > 0 ||
+        (header.kind == ENTRY_SHARD && !shard_mark_is_for_archive(entry))) {
+        search->changed_stamp_ms = time->stamp_ms + time->lead_ms;
+        last->changed = entry->index;
     }
-    search->term = time->term;
-    const bool changes = last->index == 0 || header.batches_count > 0 ||
-                         (header.kind == ENTRY_SHARD && !shard_mark_is_for_archive(entry));
-    search->changed_stamp_ms = changes ? time->stamp_ms + time->lead_ms : search->changed_stamp_ms;
-    *last = (struct log_hit){.index = entry->index,
-                             .changed = changes ? entry->index : last->changed,
-                             .offset_ms = time->offset_ms,
-                             .time_ms = log_time_now(time),
-                             .mark = time->mark};
+    last->index = entry->index;
 }
 
 void log_search_end(struct log_search *search)

@@ -160,6 +160,27 @@ UNIT_TEST(archive_clocks, times_lists_what_a_shard_has_yet_to_repeat)
     end();
 }
 
+/* The shards write with clocks that are 60 s behind, and then fall idle, so their archived logs
+ * end. The clocks are corrected after 1 s, or only after they have shown the time of point 1 again.
+ */
+UNIT_TEST(archive_clocks, a_step_while_the_shards_are_idle_ends_the_repeated_times)
+{
+    for (int idle_seconds = 1; idle_seconds <= 61; idle_seconds += 60) {
+        begin();
+        has_writes = true;
+        run(0, 0, 5);
+        run(-60, -60, 3);
+        has_writes = false;
+        put_logs();
+        run(-60, -60, idle_seconds);
+        run(0, 0, 70);
+        const int64_t time_ms = points[1].clock_ms;
+        CU_ASSERT_EQUAL(is_listed(list_times(), "  ambiguous", time_ms), idle_seconds > 1);
+        CU_ASSERT_EQUAL(is_refused(time_ms), idle_seconds > 1);
+        end();
+    }
+}
+
 UNIT_TEST(archive_clocks, times_lists_a_lag_up_to_the_step_that_ends_it)
 {
     begin();
