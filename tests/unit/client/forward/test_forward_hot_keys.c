@@ -107,24 +107,36 @@ static void await_first_writer(void)
     }
 }
 
-UNIT_TEST(forward_hot_keys, a_late_try_has_time_for_its_second_lock_after_a_moving_queue)
+/* Queues a script that has used up its time before the try that queues. */
+static struct forwarding *queue_late_try(void)
 {
     open_lock_queue();
     (void)forward_lab_say(&writers[0], "EVAL return(redis.call('INCR','c')) 2 b c");
     shard_lab_run(10);
-    /* The command has used up its time before the try that queues. */
     struct forwarding *forwarding = writers[0].session->forwarding;
     forwarding->progress_ms = 0;
     forward_item_at(forwarding, 0)->taken_ms -=
         shard_lab_leader(2)->replica->options.request_timeout_ms;
-    /* Time that does not count against request-timeout also extends the try's own deadline. */
+    return forwarding;
+}
+
+UNIT_TEST(forward_hot_keys, a_late_try_has_time_for_its_second_lock_after_a_moving_queue)
+{
+    (void)queue_late_try();
+    await_first_writer();
+    CU_ASSERT_EQUAL(lab_client_hear(&writers[0], 0)[0], ':');
+    close_writers();
+}
+
+UNIT_TEST(forward_hot_keys, excused_time_extends_the_deadline_of_a_late_try)
+{
+    const struct forwarding *forwarding = queue_late_try();
     shard_lab_run(500);
     const uint64_t deadline_ms = forwarding->run->deadline_ms;
     CU_ASSERT(deadline_ms > run_deadline_ms(forwarding->run) + 10);
     run_excuse(forwarding->run, 10);
     CU_ASSERT_EQUAL(forwarding->run->deadline_ms, deadline_ms + 10);
     await_first_writer();
-    CU_ASSERT_EQUAL(lab_client_hear(&writers[0], 0)[0], ':');
     close_writers();
 }
 

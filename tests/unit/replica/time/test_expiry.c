@@ -22,7 +22,7 @@ static struct lab_node *open_three(uint64_t seed)
     return leader;
 }
 
-static void close_three(void)
+static void close_lab(void)
 {
     lab_client_deinit(&client);
     CU_ASSERT_EQUAL(lab.failures, 0);
@@ -77,7 +77,7 @@ UNIT_TEST(replica_expiry, the_clock_goes_on_through_changes_of_leader)
             CU_ASSERT_TRUE_FATAL(error_ms < 40);
         }
     }
-    close_three();
+    close_lab();
 }
 
 UNIT_TEST(replica_expiry, neither_a_stepped_clock_nor_a_new_leader_moves_a_ttl)
@@ -103,7 +103,7 @@ UNIT_TEST(replica_expiry, neither_a_stepped_clock_nor_a_new_leader_moves_a_ttl)
     lab_run_for(&lab, 200);
     lab_client_say(&client, "GET a");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 50), "$-1\r\n");
-    close_three();
+    close_lab();
 }
 
 /* The node is elected before it applies the last entry, so only its log has that timestamp. */
@@ -124,7 +124,7 @@ UNIT_TEST(replica_expiry, a_key_expires_after_a_restart_with_the_clock_set_back)
     client = (struct lab_client){0};
     lab_client_open(&client, node, NULL);
     CU_ASSERT_STRING_EQUAL(lab_client_ask(&client, "GET a", 100), "$-1\r\n");
-    close_three();
+    close_lab();
 }
 
 /* An idle leader moves the clock once for each time that something falls due, and no more. */
@@ -157,7 +157,7 @@ UNIT_TEST(replica_expiry, an_idle_leader_appends_only_what_is_due)
         replica_get_status(lab.nodes[i].replica, &status);
         CU_ASSERT_EQUAL(status.state_hash, after.state_hash);
     }
-    close_three();
+    close_lab();
 }
 
 /* DEBUG SET-ACTIVE-EXPIRE 0: no client sees a key whose time has come, but it stays, everywhere. */
@@ -190,7 +190,7 @@ UNIT_TEST(replica_expiry, due_keys_stay_in_memory_when_the_leader_is_told_so)
     lab_client_say(&other, "DEBUG SET-ACTIVE-EXPIRE 0");
     CU_ASSERT_EQUAL(lab_client_hear(&other, 50)[0], '-');
     lab_client_deinit(&other);
-    close_three();
+    close_lab();
 }
 
 /* ---- Machines that start with a wrong clock ---- */
@@ -234,7 +234,7 @@ static void check_lone_node(int64_t offset_ms)
     lab_run_for(&lab, 40000);
     say("GET running", "$-1\r\n");
     say("GET dated", "$-1\r\n");
-    close_three();
+    close_lab();
 }
 
 UNIT_TEST(replica_expiry, a_clock_that_is_set_right_moves_no_ttl_and_counts_for_dates)
@@ -267,5 +267,5 @@ UNIT_TEST(replica_expiry, the_majority_of_the_clocks_counts)
     say_time("SET dated v PXAT", LAB_EPOCH_WALL_MS + (int64_t)lab.now_ms + HOUR_MS, "+OK\r\n");
     say("GET dated", "$1\r\nv\r\n");
     CU_ASSERT_TRUE(node->replica->wall_clocks->is_far);
-    close_three();
+    close_lab();
 }
