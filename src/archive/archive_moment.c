@@ -189,7 +189,8 @@ struct omissions {
 };
 
 /* The archived log of an idle shard ends early, so only the points have its later marks. They show
- * whether a clock that was set back has reached the time again, or was set forward over it. */
+ * whether a clock that was set back has shown the requested time again, or was set forward over it.
+ * Damage only ends the search. */
 static bool follow_idle_marks(const struct archive_moment *moment,
                               const struct archive_group *group, struct log_search *entries)
 {
@@ -225,6 +226,7 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
         first = first.index == 0 ? entries.last : first;
     }
     archive_log_close(&log);
+    /* The log may have ended while the clock was still set back. */
     if (step == ARCHIVE_LOG_END && log_time_step(first.offset_ms, entries.last.offset_ms) < 0 &&
         !follow_idle_marks(moment, group, &entries)) {
         return false;

@@ -81,7 +81,7 @@ struct log_search {
 /* Takes each entry in turn, after time has followed it. */
 void log_search_take(struct log_search *search, const struct log_time *time,
                      const struct raft_entry *entry);
-/* Moves the search on to a later time, without an entry. */
+/* Moves the search to the next reading of the clock, without taking an entry. */
 void log_search_advance(struct log_search *search, const struct log_time *time);
 /* Call this at the end of the log, or of a part that a gap follows. */
 void log_search_end(struct log_search *search);
