@@ -22,6 +22,12 @@ bool ctl_target_set_address(struct ctl_target *target, const char *address)
     return true;
 }
 
+const char *ctl_describe_failure(const redisContext *context)
+{
+    bool is_timeout = context->err == REDIS_ERR_IO && (errno == EAGAIN || errno == EWOULDBLOCK);
+    return is_timeout ? "timed out waiting for a reply" : context->errstr;
+}
+
 static bool authenticate(redisContext *context, const struct ctl_target *target, char *error,
                          size_t error_bytes)
 {
@@ -32,7 +38,8 @@ static bool authenticate(redisContext *context, const struct ctl_target *target,
     /* One node of several may have no password: it serves without. */
     is_done = is_done || (reply != NULL && strstr(reply->str, "without any password") != NULL);
     if (!is_done) {
-        (void)snprintf(error, error_bytes, "%s", reply == NULL ? context->errstr : reply->str);
+        (void)snprintf(error, error_bytes, "%s",
+                       reply == NULL ? ctl_describe_failure(context) : reply->str);
     }
     freeReplyObject(reply);
     return is_done;
@@ -122,6 +129,12 @@ static const char *find_address_remedy(const struct ctl_target *target, const ch
     if (ctl_error_is(error, "TLS connection failed: timed out")) {
         return "if this is a plain port, give the node's tls-port, or leave out --tls";
     }
+    /* A Raft port closes the connection only after about as long as quorumctl waits. */
+    if (ctl_error_is(error, "timed out waiting") && target->tls == NULL &&
+        target->port != CTL_PORT_OF_SOCKET) {
+        return "check that the node is not stalled, and that this is its Redis port, not its Raft "
+               "port";
+    }
     if (!ctl_error_is(error, "Server closed") && !ctl_error_is(error, "Connection reset")) {
         return NULL;
     }
@@ -172,9 +185,7 @@ redisReply *ctl_receive(redisContext *context, int timeout_ms, char *error)
     (void)redisSetTimeout(context, (struct timeval){timeout_ms / 1000, timeout_ms % 1000 * 1000L});
     redisReply *reply = redisGetReply(context, &taken) == REDIS_OK ? taken : NULL;
     if (reply == NULL) {
-        bool is_timeout = context->err == REDIS_ERR_IO && (errno == EAGAIN || errno == EWOULDBLOCK);
-        (void)snprintf(error, CTL_ERROR_BYTES, "%s",
-                       is_timeout ? "timed out waiting for a reply" : context->errstr);
+        (void)snprintf(error, CTL_ERROR_BYTES, "%s", ctl_describe_failure(context));
     } else if (reply->type == REDIS_REPLY_ERROR) {
         (void)snprintf(error, CTL_ERROR_BYTES, "%s", reply->str);
         freeReplyObject(reply);

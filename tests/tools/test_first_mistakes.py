@@ -2,6 +2,7 @@
 
 import os
 import signal
+import socket
 import subprocess
 from pathlib import Path
 
@@ -37,6 +38,15 @@ def test_a_wrong_port_or_a_missing_certificate_is_named(build, tmp_path):
         assert "Raft port" in failure(build, "status", "-p", node.raft)
         assert "--tls" in failure(build, "status", "-p", port)
         assert "certificate" in failure(build, "status", "-h", "127.0.0.1", "-p", port, "--tls", "--cacert", certificate)
+
+
+@pytest.mark.parametrize("login", [[], ["-a", "secret"]], ids=["anonymous", "password"])
+@pytest.mark.parametrize("command", ["status", "ping"])
+def test_a_silent_port_may_be_a_raft_port(build, command, login):
+    """A Raft port closes a silent connection after about as long as quorumctl waits, so either may give up first."""
+    with socket.create_server(("127.0.0.1", free_port())) as silent:
+        message = failure(build, command, "-h", "127.0.0.1", "-p", silent.getsockname()[1], *login)
+    assert "timed out waiting for a reply" in message and "Raft port" in message
 
 
 @pytest.mark.parametrize(("name", "is_wrong"), [("node-1", True), ("A", True), ("a", False)])

@@ -69,6 +69,7 @@ static enum ctl_exit run(const struct ctl_options *options)
     char error[CTL_ERROR_BYTES];
     redisContext *context = ctl_connect(&options->target, error, sizeof(error));
     if (context == NULL) {
+        ctl_explain_first_failure(&options->target, error);
         return ctl_complain(&options->target, error);
     }
     enum ctl_exit answer =

@@ -72,7 +72,7 @@ static redisReply *take_answer(const struct ctl_cut_shard *shard, char *error)
         return reply;
     }
     (void)snprintf(error, CTL_ERROR_BYTES, "shard %u: %.200s", shard->number,
-                   reply == NULL ? shard->context->errstr : reply->str);
+                   reply == NULL ? ctl_describe_failure(shard->context) : reply->str);
     freeReplyObject(reply);
     return NULL;
 }

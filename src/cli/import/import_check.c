@@ -69,7 +69,7 @@ static bool ask(struct check *check, const struct slice *words, uint32_t count, 
     }
     redisReply *reply = redisCommandArgv(check->node, (int)count, texts, sizes);
     bool is_accepted = reply != NULL && reply->type != REDIS_REPLY_ERROR;
-    const char *text = reply == NULL ? check->node->errstr : reply->str;
+    const char *text = reply == NULL ? ctl_describe_failure(check->node) : reply->str;
     static const char *const harmless[] = {"OOM", "MOVED", "WRONGSHARD", "CROSSSLOT", NULL};
     if (!is_accepted && !import_error_is_one_of(text, harmless)) {
         bool is_refusal = has_code(text, "ERR") || has_code(text, "NOPERM");

@@ -86,7 +86,7 @@ bool import_pipeline_run(struct import_pipeline *pipeline, redisContext *context
         pipeline->replies[i] = reply;
     }
     if (!is_answered) {
-        (void)snprintf(error, CTL_ERROR_BYTES, "%s", context->errstr);
+        (void)snprintf(error, CTL_ERROR_BYTES, "%s", ctl_describe_failure(context));
         free_replies(pipeline);
     }
     return is_answered;

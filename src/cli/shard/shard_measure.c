@@ -73,7 +73,7 @@ static bool receive_data(struct shard_lock *lock, redisContext *context,
     }
     void *answer = NULL;
     if (redisGetReply(context, &answer) != REDIS_OK) {
-        (void)snprintf(cause, CTL_ERROR_BYTES, "%s", context->errstr);
+        (void)snprintf(cause, CTL_ERROR_BYTES, "%s", ctl_describe_failure(context));
         return false;
     }
     redisReply *reply = answer;
