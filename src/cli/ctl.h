@@ -46,7 +46,7 @@ redisContext *ctl_connect(const struct ctl_target *target, char *error, size_t e
  * is missing or wrong. */
 const char *ctl_remedy(const char *error);
 
-/* Returns why the last request on this connection got no reply. Call it before errno changes. */
+/* Returns why the last request on this connection got no reply. */
 const char *ctl_describe_failure(const redisContext *context);
 
 /* Appends the likely cause to the error of a first request, which has CTL_ERROR_BYTES. */

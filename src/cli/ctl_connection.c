@@ -24,7 +24,7 @@ bool ctl_target_set_address(struct ctl_target *target, const char *address)
 
 const char *ctl_describe_failure(const redisContext *context)
 {
-    bool is_timeout = context->err == REDIS_ERR_IO && (errno == EAGAIN || errno == EWOULDBLOCK);
+    bool is_timeout = strcmp(context->errstr, strerror(EAGAIN)) == 0;
     return is_timeout ? "timed out waiting for a reply" : context->errstr;
 }
 
@@ -129,7 +129,7 @@ static const char *find_address_remedy(const struct ctl_target *target, const ch
     if (ctl_error_is(error, "TLS connection failed: timed out")) {
         return "if this is a plain port, give the node's tls-port, or leave out --tls";
     }
-    /* A Raft port closes the connection only after about as long as quorumctl waits. */
+    /* A Raft port closes a silent connection after two seconds, so our timeout may fire first. */
     if (ctl_error_is(error, "timed out waiting") && target->tls == NULL &&
         target->port != CTL_PORT_OF_SOCKET) {
         return "check that the node is not stalled, and that this is its Redis port, not its Raft "

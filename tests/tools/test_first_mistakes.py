@@ -43,7 +43,7 @@ def test_a_wrong_port_or_a_missing_certificate_is_named(build, tmp_path):
 @pytest.mark.parametrize("login", [[], ["-a", "secret"]], ids=["anonymous", "password"])
 @pytest.mark.parametrize("command", ["status", "ping"])
 def test_a_silent_port_may_be_a_raft_port(build, command, login):
-    """A Raft port closes a silent connection after about as long as quorumctl waits, so either may give up first."""
+    """quorumctl may time out before a Raft port closes the connection, so the timeout message also names that port."""
     with socket.create_server(("127.0.0.1", free_port())) as silent:
         message = failure(build, command, "-h", "127.0.0.1", "-p", silent.getsockname()[1], *login)
     assert "timed out waiting for a reply" in message and "Raft port" in message
