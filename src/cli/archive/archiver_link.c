@@ -105,7 +105,7 @@ bool link_send(struct archiver_link *link, const char *step, const uint64_t *num
     (void)redisAppendCommandArgv(link->context, 3 + count, words, NULL);
     for (int is_sent = 0; !is_sent;) {
         if (redisBufferWrite(link->context, &is_sent) != REDIS_OK) {
-            return link_fail(link, link->context->errstr);
+            return link_fail(link, ctl_describe_failure(link->context));
         }
     }
     return true;

@@ -50,14 +50,13 @@ static bool connect_all(const struct ctl_shards *shards, struct ctl_cut *cut, ch
 
 /* All leaders get the step before any answer is read, so that the holds overlap from the start. A
  * failure shows when the answer is read. */
-static void send_to_all(const struct ctl_cut *cut, const char *step, const char *word,
-                        int timeout_seconds)
+static void send_to_all(const struct ctl_cut *cut, const char *step, const char *word)
 {
     const char *words[] = {"QUORUM", "BACKUP", step, word};
     for (uint32_t i = 0; i < cut->count; i++) {
         redisContext *context = cut->shards[i].context;
         int is_sent = 0;
-        (void)redisSetTimeout(context, (struct timeval){timeout_seconds, 0});
+        (void)redisSetTimeout(context, (struct timeval){HOLD_SECONDS, 0});
         (void)redisAppendCommandArgv(context, word == NULL ? 3 : 4, words, NULL);
         (void)redisBufferWrite(context, &is_sent);
     }
@@ -65,21 +64,17 @@ static void send_to_all(const struct ctl_cut *cut, const char *step, const char 
 
 static redisReply *take_answer(const struct ctl_cut_shard *shard, char *error)
 {
-    void *taken = NULL;
-    (void)redisGetReply(shard->context, &taken);
-    redisReply *reply = taken;
-    if (reply != NULL && reply->type != REDIS_REPLY_ERROR) {
-        return reply;
+    char cause[CTL_ERROR_BYTES];
+    redisReply *reply = ctl_receive(shard->context, HOLD_SECONDS * 1000, cause);
+    if (reply == NULL) {
+        (void)snprintf(error, CTL_ERROR_BYTES, "shard %u: %.200s", shard->number, cause);
     }
-    (void)snprintf(error, CTL_ERROR_BYTES, "shard %u: %.200s", shard->number,
-                   reply == NULL ? ctl_describe_failure(shard->context) : reply->str);
-    freeReplyObject(reply);
-    return NULL;
+    return reply;
 }
 
 static bool confirm_all(const struct ctl_cut *cut, const char *step, char *error)
 {
-    send_to_all(cut, step, NULL, HOLD_SECONDS);
+    send_to_all(cut, step, NULL);
     for (uint32_t i = 0; i < cut->count; i++) {
         redisReply *reply = take_answer(&cut->shards[i], error);
         if (reply == NULL) {
@@ -128,7 +123,7 @@ static bool hold_all(struct ctl_cut *cut, struct shard_state *states, char *erro
         return false;
     }
     bool is_held = true;
-    send_to_all(cut, "HOLD", cut->is_unsettled ? "UNSETTLED" : NULL, HOLD_SECONDS);
+    send_to_all(cut, "HOLD", cut->is_unsettled ? "UNSETTLED" : NULL);
     for (uint32_t i = 0; i < cut->count && is_held; i++) {
         is_held = take_state(&cut->shards[i], &states[i], error);
     }

@@ -71,16 +71,13 @@ static bool receive_data(struct shard_lock *lock, redisContext *context,
         }
         (void)shard_lock_refresh(lock); /* a lost lock stops the first move */
     }
-    void *answer = NULL;
-    if (redisGetReply(context, &answer) != REDIS_OK) {
-        (void)snprintf(cause, CTL_ERROR_BYTES, "%s", ctl_describe_failure(context));
+    redisReply *reply = ctl_receive(context, ANSWER_SECONDS * 1000, cause);
+    if (reply == NULL) {
         return false;
     }
-    redisReply *reply = answer;
     bool is_read = read_metric(reply, "memory-bytes", weights->bytes) &&
                    read_metric(reply, "key-count", weights->keys);
-    (void)snprintf(cause, CTL_ERROR_BYTES, "%s",
-                   reply->type == REDIS_REPLY_ERROR ? reply->str : "unexpected reply");
+    (void)snprintf(cause, CTL_ERROR_BYTES, "unexpected reply");
     freeReplyObject(reply);
     return is_read;
 }
