@@ -107,7 +107,10 @@ export function keys(view) {
   };
   const choose = (key) => {
     chosen = key === null ? null : keyAddress(key, db.value);
-    history.replaceState(null, '', chosen ?? '#keys');
+    // A late reply or a closing dialog can lead here after the user has chosen another view.
+    if (frame.isConnected && location.hash.startsWith('#keys')) {
+      history.replaceState(null, '', chosen ?? '#keys');
+    }
     frame.classList.toggle('open', key !== null);
     mark();
   };

@@ -151,6 +151,15 @@ class Day:
         assert sorted(self.ask("KEYS", "*")) == [b"old:1", b"old:2"]
         self.ask("SELECT", 0)
 
+    def a_dialog_that_closes_late_undoes_no_click_in_the_menu(self) -> None:
+        """A busy browser can report the closing of a dialog between the click and the change of the view."""
+        self.begin()
+        self.preview("none*", "No key matches.")
+        self.browser.evaluate("""{ const dialog = document.querySelector('dialog');
+            dialog.close(); location.hash = '#backup'; dialog.dispatchEvent(new Event('close')); }""")
+        self.browser.reads("No continuous archive is configured.")
+        assert self.browser.evaluate("location.hash") == "#backup"
+
     def collections_are_searched(self) -> None:
         names = [f"item{i}" for i in range(1500)] + [MARKUP]
         self.begin(("HSET", "hash", *(word for name in names for word in (name, f"of {name}"))), ("RPUSH", "list", *names),
@@ -451,6 +460,7 @@ STEPS = {
         Day.one_field_takes_prefixes_and_patterns,
         Day.a_key_shows_its_size_and_is_renamed,
         Day.keys_are_deleted_after_a_preview,
+        Day.a_dialog_that_closes_late_undoes_no_click_in_the_menu,
         Day.collections_are_searched,
         Day.a_stream_shows_its_newest_entries_and_its_groups,
         Day.hot_keys_are_measured,
