@@ -1,6 +1,6 @@
 module quorum/gocraft
 
-go 1.19
+go 1.27.0
 
 require (
 	github.com/gocraft/work v0.5.1

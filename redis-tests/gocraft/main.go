@@ -39,17 +39,15 @@ func newPool(addresses []string) *redis.Pool {
 func enqueue(pool *redis.Pool, count int) {
 	enqueuer := work.NewEnqueuer(namespace, pool)
 	var group sync.WaitGroup
-	for first := 0; first < enqueuers; first++ {
-		group.Add(1)
-		go func(first int) {
-			defer group.Done()
+	for first := range enqueuers {
+		group.Go(func() {
 			for number := first; number < count; number += enqueuers {
 				arguments := work.Q{"number": number, "text": strings.Repeat("x", 60)}
 				if _, err := enqueuer.Enqueue(jobName, arguments); err != nil {
 					log.Fatal(err)
 				}
 			}
-		}(first)
+		})
 	}
 	group.Wait()
 }

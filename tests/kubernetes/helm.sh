@@ -15,13 +15,13 @@ cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/lib/archived.sh
 . tests/lib/archived.sh
 
-helm_version=v3.22.1
+helm_version=v4.3.3
 helm=${HELM:-$(command -v helm || echo "$PWD/build/helm/$helm_version/helm")}
 command -v go >/dev/null || skip 'Go is not installed, which builds Helm and the S3 server'
 if [ -z "${HELM:-}" ] && [ ! -x "$helm" ]; then
     echo "== building Helm $helm_version, which takes minutes"
     GOBIN=${helm%/*} CGO_ENABLED=0 go install -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' \
-        "helm.sh/helm/v3/cmd/helm@$helm_version" || give_up 'Helm does not build'
+        "helm.sh/helm/v4/cmd/helm@$helm_version" || give_up 'Helm does not build'
 fi
 
 counted 600 tests/kubernetes/chart.py "$helm" "$build"

@@ -164,7 +164,7 @@ class Injection:
 def build_server(build: Path, is_optimized: bool) -> Path:
     """Without optimization, Go compiles its standard library much faster."""
     if shutil.which("go") is None:
-        raise unittest.SkipTest("the S3 server needs Go 1.24 or later; put it into the PATH")
+        raise unittest.SkipTest("the S3 server needs Go 1.27 or later; put it into the PATH")
     source = Path(__file__).with_name("s3_server")
     program = build.resolve() / ("s3-server-optimized" if is_optimized else "s3-server")
     with open(program.with_suffix(".lock"), "wb") as lock:
