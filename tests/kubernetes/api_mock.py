@@ -8,17 +8,23 @@ from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-KINDS = {"PersistentVolumeClaim": "v1", "StatefulSet": "apps/v1"}
+# Helm looks up the kind of every object that it renders.
+KINDS = {"PersistentVolumeClaim": "v1", "Service": "v1", "StatefulSet": "apps/v1", "Deployment": "apps/v1",
+         "Job": "batch/v1", "CronJob": "batch/v1", "PodDisruptionBudget": "policy/v1",
+         "NetworkPolicy": "networking.k8s.io/v1"}
 
 
 def documents(objects: list[dict[str, Any]]) -> dict[str, Any]:
     """The reply for each path."""
     found: dict[str, Any] = {"/version": {"major": "1", "minor": "25", "gitVersion": "v1.25.0"}}
-    found |= {"/api": {"versions": ["v1"]}, "/apis": {"groups": []}}
+    groups = [{"name": version.split("/")[0], "versions": [{"groupVersion": version, "version": "v1"}]}
+              for version in sorted(set(KINDS.values()) - {"v1"})]
+    found |= {"/api": {"versions": ["v1"]}, "/apis": {"groups": groups}}
     for kind, version in KINDS.items():
         root = f"/{'apis' if '/' in version else 'api'}/{version}"
-        plural = f"{kind.lower()}s"
-        found[root] = {"groupVersion": version, "resources": [{"name": plural, "kind": kind, "namespaced": True}]}
+        plural = f"{kind.lower()}s".replace("policys", "policies")
+        listing = found.setdefault(root, {"groupVersion": version, "resources": []})
+        listing["resources"].append({"name": plural, "kind": kind, "namespaced": True})
         items = [each for each in objects if each["kind"] == kind]
         path = f"{root}/namespaces/default/{plural}"
         found[path] = {"apiVersion": version, "kind": f"{kind}List", "items": items}
@@ -42,7 +48,8 @@ def api_with(objects: list[dict[str, Any]]) -> Iterator[list[str]]:
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server, tempfile.NamedTemporaryFile() as empty:
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
         try:
-            yield ["--dry-run=server", f"--kubeconfig={empty.name}", "--namespace=default",
-                   f"--kube-apiserver=http://127.0.0.1:{server.server_port}"]
+            # The mock has no schemas. manifests.py checks the fields of the objects.
+            yield ["--dry-run=server", "--disable-openapi-validation", f"--kubeconfig={empty.name}",
+                   "--namespace=default", f"--kube-apiserver=http://127.0.0.1:{server.server_port}"]
         finally:
             server.shutdown()
