@@ -358,9 +358,9 @@ void raft_forget_founders(struct raft *raft)
     raft_membership_reset(raft, &nobody, 0);
 }
 
-uint64_t raft_leader_silent_ms(const struct raft *raft)
+uint64_t raft_leader_silent_ms(const struct raft *raft, uint64_t now_ms)
 {
-    return raft->role == RAFT_LEADER ? 0 : minus_u64(raft->now_ms, raft->leader_contact_ms);
+    return raft->role == RAFT_LEADER ? 0 : minus_u64(now_ms, raft->leader_contact_ms);
 }
 
 void raft_get_status(const struct raft *raft, struct raft_status *out)

@@ -565,8 +565,9 @@ struct raft_progress {
 
 void raft_get_status(const struct raft *raft, struct raft_status *out);
 
-/* The time since a follower last heard from a leader; 0 on the leader. */
-uint64_t raft_leader_silent_ms(const struct raft *raft);
+/* The time from a follower's last contact with a leader until now_ms; 0 on the leader. The caller
+ * passes the time because Raft's own clock advances only with events. */
+uint64_t raft_leader_silent_ms(const struct raft *raft, uint64_t now_ms);
 
 /* What this node remembers of a peer, whether it leads now or not. */
 struct raft_memory raft_get_memory(const struct raft *raft, uint64_t peer);

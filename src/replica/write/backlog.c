@@ -138,9 +138,9 @@ void backlog_turn(struct replica *replica)
                             (is_held_by_snapshot(replica) || is_held_by_values(replica))))) {
         /* The time in which a snapshot hangs counts against request-timeout. So does the time in
          * which the leader is silent, because this node may be cut off. */
+        const uint64_t silent_ms = raft_leader_silent_ms(replica->raft, replica->now_ms);
         const uint64_t progress_ms =
-            minus_u64(replica->now_ms,
-                      max_u64(stall->snapshot.waited_ms, raft_leader_silent_ms(replica->raft)));
+            minus_u64(replica->now_ms, max_u64(stall->snapshot.waited_ms, silent_ms));
         batches->backlog_ms = max_u64(batches->backlog_ms, progress_ms);
         batches->clients.progress_ms = max_u64(batches->clients.progress_ms, progress_ms);
     }
