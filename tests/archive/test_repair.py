@@ -156,6 +156,24 @@ def test_a_restarted_archiver_repairs_damage(new_cluster, archive):
 
 
 @IN_S3
+def test_a_restarted_archiver_names_the_damaged_snapshot_that_it_replaces(new_cluster, archive):
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    archive.catch_up(cluster)
+    archiver.stop()
+    manifest = archive.names("/snapshots/")[-1]
+    damage(archive, manifest, True)
+    archiver = archive.follow(cluster)
+    archiver.wait_for_log("The archiver takes a new snapshot")
+    assert re.search(rf"{re.escape(manifest)}.*The archiver takes a new snapshot", archiver.log())
+    archiver.wait_for_set()
+    archive.catch_up(cluster)
+    with archive.restored() as (node, _):
+        assert data_of(node) == data_of(cluster.running())
+
+
+@IN_S3
 def test_a_failed_listing_and_the_retention_of_another_archiver_are_no_damage(new_cluster, archive):
     cluster = new_cluster()
     first = archive.follow(cluster)

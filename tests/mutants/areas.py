@@ -34,6 +34,7 @@ SEARCH = "search/ command/search/"
 LENDING = "replica/lend/"
 ARCHIVE = "archive/ cli/archive/ */*_archive* replica/archive_*"
 STORE = "cli/store/"
+SERIES = "command/series/"
 REPLACE = "replica/replace/ cli/replace/ replica/replace_* client/node_replace*"
 
 # Parts of the names of integration tests, and patterns for the files of src that these cover.
@@ -74,6 +75,11 @@ COMMANDS = {
     "PYTEST tests/clients/test_search_text.py": SEARCH,
     "PYTEST tests/clients/test_search_freshness.py": SEARCH,
     "PYTEST tests/clients/test_search_paths.py": f"{SEARCH} {LENDING}",
+    "PYTEST tests/clients/test_series_model.py": SERIES,
+    "PYTEST tests/clients/test_series_queries.py": SERIES,
+    "PYTEST tests/clients/test_series_rules.py": SERIES,
+    "PYTEST tests/clients/test_spanning_scripts.py": "client/scripting/",
+    "PYTEST tests/clients/test_traces.py": "client/scripting/",
     "PYTEST tests/clients/test_scripts_in_rounds.py": LENDING,
     "PYTEST tests/clients/test_scripts_on_any_key.py": LENDING,
     "PYTEST tests/clients/test_undo.py": LENDING,
@@ -107,6 +113,12 @@ COMMANDS = {
     "PYTEST tests/users/test_operation.py": "*/*user* */*acl* */*password* */*login* "
                                             "server/server_founding* cli/ctl_conn*",
     "PYTEST tests/routine/test_rotate.py": "cli/ctl_rotate*",
+    "PYTEST tests/tools/test_profiles.py": "cli/main.c cli/ctl_profile* cli/ctl_settings*",
+    "PYTEST tests/tools/test_health.py": "health/*",
+    "PYTEST tests/tools/test_init.py": "cli/init/",
+    "PYTEST tests/tools/test_init_secrets.py": "cli/init/",
+    "PYTEST tests/shards/test_control.py": "cli/shard/",
+    "PYTEST tests/shards/test_copies.py": "replica/identity*",
     "PYTEST tests/tools/test_quorumctl.py": "cli/*",
     "PYTEST tests/tools/test_manual.py": "manual/*",
     "tests/tls/check_config.sh BUILD": "server/*check* server/config* server/main.c tls/*",

@@ -65,6 +65,15 @@ def test_a_wrong_profile_is_explained(build, tmp_path, text, remedy):
     assert done.returncode == 2 and remedy in done.stderr
 
 
+@pytest.mark.one_topology(0, "it starts no node")
+def test_a_command_for_files_ignores_a_wrong_profile(build, tmp_path):
+    (tmp_path / "profile").write_text("nodes a")
+    variables = {"QUORUMCTL_PROFILE": str(tmp_path / "profile")}
+    assert "HOST:PORT" in quorumctl(build, "ping", **variables).stderr
+    done = quorumctl(build, "verify", tmp_path / "missing.db", **variables)
+    assert "missing.db" in done.stdout + done.stderr and "HOST:PORT" not in done.stderr
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="it needs namespaces")
 @pytest.mark.one_topology(0, "it concerns the first connection")
 @pytest.mark.parametrize("ports", ["redis 6379", "redis 7000", "redis 0\nunixsocket /etc/quorum/socket",

@@ -90,6 +90,16 @@ UNIT_TEST(ctl_verdict, names_what_is_wrong_with_a_node)
     ctl_findings_clear(&findings);
 }
 
+#define LACKS_SHARD LEADS "shard_count:2\r\nexpected_shards:3\r\nshard_number:"
+
+UNIT_TEST(ctl_verdict, reports_a_problem_of_the_whole_cluster_only_for_shard_0)
+{
+    CU_ASSERT_EQUAL(JUDGE(3, LACKS_SHARD "0\r\n", FOLLOWS, FOLLOWS), CTL_PROBLEM);
+    CU_ASSERT_STRING_EQUAL(text(1), "the cluster has 2 of 3 expected shards");
+    CU_ASSERT_EQUAL(JUDGE(3, LACKS_SHARD "1\r\n", FOLLOWS, FOLLOWS), CTL_WELL);
+    ctl_findings_clear(&findings);
+}
+
 #define SAFE LEADS "memory_safe_limit:100\r\nmemory_safe_limit_member:c\r\nmemory_safe_limit_used:"
 
 UNIT_TEST(ctl_verdict, names_the_member_whose_memory_limits_the_data)
