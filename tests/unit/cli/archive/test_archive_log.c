@@ -43,6 +43,25 @@ UNIT_TEST(archive_tree, finds_keys_across_folders)
     end();
 }
 
+UNIT_TEST(archive_tree, prefetches_up_to_the_last_wanted_object_and_no_further)
+{
+    enum { OBJECTS = 20, WANTED = 10, READ = 5 };
+    struct archive_cursor cursor;
+    struct archive_object object;
+    begin();
+    for (uint64_t i = 1; i <= OBJECTS; i++) {
+        object = (struct archive_object){.key = i, .detail = i};
+        CU_ASSERT(archive_tree_put(&tree, &object, SLICE_LITERAL("x")));
+    }
+    archive_cursor_begin(&cursor, &tree, 0);
+    for (int i = 0; i < READ; i++) {
+        CU_ASSERT(archive_cursor_next(&cursor, &object));
+        archive_cursor_prefetch(&cursor, WANTED);
+    }
+    CU_ASSERT_EQUAL(cursor.announced, WANTED);
+    end();
+}
+
 UNIT_TEST(archive_log, joins_overlaps_and_distinguishes_gaps_from_damage)
 {
     begin();

@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "archive/archive_log.h"
 #include "archive/archive_snapshot.h"
@@ -301,6 +302,21 @@ UNIT_TEST(shard_replay, backs_up_one_shard_as_a_set_and_an_unsharded_cluster_as_
         ctl_parts_close(parts);
         end();
     }
+}
+
+UNIT_TEST(shard_replay, writes_no_backup_from_a_damaged_state)
+{
+    const char *const states[] = {paths[FIRST]};
+    struct stat status;
+    begin(0);
+    (void)made_log_command(&logs[0], "SET a x");
+    replay_all(0);
+    CU_ASSERT_EQUAL(truncate(paths[FIRST], 100), 0);
+    CU_ASSERT_NOT_EQUAL(
+        shard_replay_write_backup(&(struct replayed_point){states, 1, 1, NULL}, paths[BACKUP]),
+        RESULT_OK);
+    CU_ASSERT_NOT_EQUAL(stat(paths[BACKUP], &status), 0);
+    end();
 }
 
 static struct shard_id find_restored_id(uint64_t identity)

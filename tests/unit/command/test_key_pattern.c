@@ -1,0 +1,32 @@
+/* test_key_pattern.c -- the pattern by which a command selects keys. */
+#include "command/command_keys.h"
+#include "lib/unit.h"
+
+enum { WORDS_MAX = 8 };
+
+static bool has_pattern(const char *line, const char *expected)
+{
+    struct slice words[WORDS_MAX];
+    uint32_t count = 0;
+    for (struct slice rest = slice_of_string(line); rest.size > 0 && count < WORDS_MAX;) {
+        words[count++] = slice_take_word(&rest);
+    }
+    return slice_equals(command_key_pattern(command_lookup(words[0]), words, count),
+                        slice_of_string(expected));
+}
+
+UNIT_TEST(command_key_pattern, is_that_of_keys_or_the_last_match_of_scan)
+{
+    CU_ASSERT(has_pattern("KEYS a*", "a*"));
+    CU_ASSERT(has_pattern("SCAN 0 MATCH a*", "a*"));
+    CU_ASSERT(has_pattern("SCAN 0 COUNT 10 match a*", "a*"));
+    CU_ASSERT(has_pattern("SCAN 0 MATCH a* MATCH b*", "b*"));
+}
+
+UNIT_TEST(command_key_pattern, matches_all_keys_if_the_command_names_none)
+{
+    CU_ASSERT(has_pattern("DBSIZE", "*"));
+    CU_ASSERT(has_pattern("SCAN 0", "*"));
+    CU_ASSERT(has_pattern("SCAN 0 MATCH", "*"));
+    CU_ASSERT(has_pattern("SCAN 0 TYPE match COUNT 10", "*"));
+}
