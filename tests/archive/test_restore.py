@@ -205,6 +205,21 @@ def test_mistakes_end_the_start_with_a_remedy(cluster, in_s3, in_directory, tmp_
     assert "--follow" in in_directory.run("backup", "--to", in_directory.location, *port, status=2)
 
 
+@SAME_ON_SHARDS
+def test_times_fails_for_a_damaged_manifest_and_for_an_unreadable_archive(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    archiver.stop()
+    assert "restorable" in archive.run("times", archive.location)
+    for manifest in (manifests := archive.names("/points/")):
+        archive.write(manifest, archive.read(manifest)[:-1])
+    output = archive.run("times", archive.location, status=1)
+    assert any(manifest in output for manifest in manifests), output
+    (file := archive.directory / "file").write_text("not a directory")
+    assert str(file) in archive.run("times", file / "archive", status=4)
+
+
 def test_backups_without_follow(new_cluster, in_s3):
     cluster = new_cluster()
     states = []

@@ -90,6 +90,17 @@ UNIT_TEST(reply, bulks_of_every_short_size_in_a_buffer_that_has_room)
     }
 }
 
+UNIT_TEST(reply, bulk_integers_keep_their_sign_in_a_buffer_that_has_room)
+{
+    struct reply *reply = writer(REPLY_RESP2);
+    (void)buf_reserve(&out, 200);
+    reply_bulk_integer(reply, -1);
+    reply_bulk_integer(reply, 0);
+    reply_bulk_integer(reply, 999999999);
+    reply_bulk_integer(reply, 1000000000);
+    check_out("$2\r\n-1\r\n$1\r\n0\r\n$9\r\n999999999\r\n$10\r\n1000000000\r\n");
+}
+
 UNIT_TEST(reply, types_that_differ_by_protocol)
 {
     CHECK_BOTH(reply_double(w, 0.1), "$19\r\n0.10000000000000001\r\n", ",0.10000000000000001\r\n");
