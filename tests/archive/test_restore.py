@@ -206,7 +206,7 @@ def test_mistakes_end_the_start_with_a_remedy(cluster, in_s3, in_directory, tmp_
 
 
 @SAME_ON_SHARDS
-def test_times_fails_for_a_damaged_manifest_and_for_an_unreadable_archive(new_cluster, in_directory):
+def test_the_times_command_fails_for_a_damaged_manifest_and_for_an_unreadable_archive(new_cluster, in_directory):
     archive, cluster = in_directory, new_cluster()
     archiver = archive.follow(cluster)
     archiver.wait_for_set()

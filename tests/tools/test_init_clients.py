@@ -14,6 +14,7 @@ from lib.cluster import DIES_WITH_PARENT, environment, free_port, quorumctl, wai
 from test_init import HOSTS, contents, init, loopback_hosts, only_files, running
 
 ROOT = Path(__file__).parents[2]
+HAPROXY = shutil.which("haproxy") or shutil.which("/usr/sbin/haproxy")
 PYTHON, RUBY = "/usr/bin/python3 -W ignore", "/usr/bin/ruby -W0"
 QUEUES = {"rq": (f"{PYTHON} rq_jobs.py", f"{PYTHON} -m rq.cli worker --with-scheduler"),
           "celery": (f"{PYTHON} celery_jobs.py", f"{PYTHON} -m celery --app celery_jobs worker --concurrency 1"),
@@ -67,7 +68,7 @@ def test_certificates_gain_and_keep_the_names_of_load_balancers(build, tmp_path)
 
 
 @only_files
-@pytest.mark.skipif(not shutil.which("haproxy"), reason="it needs HAProxy")
+@pytest.mark.skipif(not HAPROXY, reason="it needs HAProxy")
 def test_the_load_balancer_retries_on_another_machine(build, tmp_path):
     """The first machine refuses connections, and no health check has noticed that yet."""
     init(build, tmp_path, *HOSTS, "--shards", 3, "--load-balancer", "10.0.0.9")
@@ -78,7 +79,7 @@ def test_the_load_balancer_retries_on_another_machine(build, tmp_path):
         text = text[text.index("defaults"):text.index("listen https")].replace(":::6379 v4v6", f"127.0.0.1:{front}")
         text = re.sub(r"(\S+):\d+ check .*", lambda found: f"127.0.0.1:{closed if found[1] == HOSTS[0] else nodes.getsockname()[1]}", text)
         (tmp_path / "test.cfg").write_text(text)
-        stack.callback(stack.enter_context(subprocess.Popen([*DIES_WITH_PARENT, "haproxy", "-db", "-n", "99", "-f", tmp_path / "test.cfg"])).kill)
+        stack.callback(stack.enter_context(subprocess.Popen([*DIES_WITH_PARENT, HAPROXY, "-db", "-n", "99", "-f", tmp_path / "test.cfg"])).kill)
         for _ in range(20):
             client = stack.enter_context(socket.socket())
             wait_until("HAProxy listens", lambda: client.connect_ex(("127.0.0.1", front)) == 0)

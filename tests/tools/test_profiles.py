@@ -66,7 +66,7 @@ def test_a_wrong_profile_is_explained(build, tmp_path, text, remedy):
 
 
 @pytest.mark.one_topology(0, "it starts no node")
-def test_a_command_for_files_ignores_a_wrong_profile(build, tmp_path):
+def test_an_offline_command_ignores_an_invalid_profile(build, tmp_path):
     (tmp_path / "profile").write_text("nodes a")
     variables = {"QUORUMCTL_PROFILE": str(tmp_path / "profile")}
     assert "HOST:PORT" in quorumctl(build, "ping", **variables).stderr

@@ -15,7 +15,7 @@ static bool has_pattern(const char *line, const char *expected)
                         slice_of_string(expected));
 }
 
-UNIT_TEST(command_key_pattern, is_that_of_keys_or_the_last_match_of_scan)
+UNIT_TEST(command_key_pattern, is_the_argument_of_keys_or_the_last_match_option_of_scan)
 {
     CU_ASSERT(has_pattern("KEYS a*", "a*"));
     CU_ASSERT(has_pattern("SCAN 0 MATCH a*", "a*"));
@@ -23,7 +23,7 @@ UNIT_TEST(command_key_pattern, is_that_of_keys_or_the_last_match_of_scan)
     CU_ASSERT(has_pattern("SCAN 0 MATCH a* MATCH b*", "b*"));
 }
 
-UNIT_TEST(command_key_pattern, matches_all_keys_if_the_command_names_none)
+UNIT_TEST(command_key_pattern, defaults_to_all_keys)
 {
     CU_ASSERT(has_pattern("DBSIZE", "*"));
     CU_ASSERT(has_pattern("SCAN 0", "*"));

@@ -1,4 +1,4 @@
-/* test_trace.c -- the client's node finds the record of each forwarded command. */
+/* test_trace.c -- a node finds the trace record of each command that it has forwarded. */
 #include "base/hash.h"
 #include "client/scripting/trace.h"
 #include "lib/unit.h"
@@ -7,7 +7,7 @@ enum { COMMANDS = 4 };
 
 static const char *const names[COMMANDS] = {"a", "b", "c", "d"};
 
-/* Each record reports the command's position in names as its number of omitted calls. */
+/* To tell the records apart, each stores its index in names in the field 'omitted'. */
 static void put_records(struct buf *records)
 {
     for (uint8_t i = 0; i < COMMANDS; i++) {

@@ -279,7 +279,7 @@ UNIT_TEST(json_text, translates_cbor)
         {"82da0001000042c03fd841420102", "[[1.5],[258]]"},
         {"9bffffffffffffffff01", NULL},
         {"d84543010203", NULL},
-        {"82d845430102030405", NULL}, /* Half an element must not take the byte after it. */
+        {"82d845430102030405", NULL}, /* An array of 16-bit elements has 3 bytes. */
         {"c101", NULL},
         {"61ff", NULL},
         {"0101", NULL},

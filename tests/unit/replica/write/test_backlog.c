@@ -12,8 +12,8 @@ static uint64_t find_deadline_after(uint64_t ms)
     return give_up_deadline_ms(lone);
 }
 
-/* Raft gets no event while the leader is silent, so its own clock stands still. */
-UNIT_TEST(replica_backlog, a_slow_snapshot_extends_timeouts_only_while_the_leader_is_heard)
+/* In this test, Raft gets no event while the leader is silent, so its own clock stands still. */
+UNIT_TEST(replica_backlog, a_slow_snapshot_extends_timeouts_only_while_the_leader_responds)
 {
     static uint8_t value[WRITE_WINDOW_FIRST_BYTES];
     lone_open(3);

@@ -1,4 +1,4 @@
-/* test_term_statistics.c -- the statistics that shards exchange to score a query alike. */
+/* test_term_statistics.c -- the statistics that shards exchange, so that their scores agree. */
 #include "search/terms/term_statistics.h"
 
 #include "lib/unit.h"
