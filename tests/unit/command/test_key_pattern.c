@@ -6,7 +6,7 @@ enum { WORDS_MAX = 8 };
 
 static bool has_pattern(const char *line, const char *expected)
 {
-    struct slice words[WORDS_MAX];
+    struct slice words[WORDS_MAX] = {{0}};
     uint32_t count = 0;
     for (struct slice rest = slice_of_string(line); rest.size > 0 && count < WORDS_MAX;) {
         words[count++] = slice_take_word(&rest);

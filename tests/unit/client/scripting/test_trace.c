@@ -10,8 +10,8 @@ static const char *const names[COMMANDS] = {"a", "b", "c", "d"};
 /* To tell the records apart, each stores its index in names in the field 'omitted'. */
 static void put_records(struct buf *records)
 {
-    for (uint8_t i = 0; i < COMMANDS; i++) {
-        const uint8_t record[] = {0, ACL_ALLOWED, 0, i};
+    for (uint32_t i = 0; i < COMMANDS; i++) {
+        const uint8_t record[] = {0, ACL_ALLOWED, 0, (uint8_t)i};
         bytes_put_u64(records, hash_bytes(0, slice_of_string(names[i])) | 1);
         bytes_put_slice(records, slice_of(record, sizeof(record)));
     }
