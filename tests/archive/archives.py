@@ -184,6 +184,10 @@ class Archive(ExitStack):
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(contents)
 
+    def damage(self, name: str, is_truncated: bool) -> None:
+        """Removes the last byte of the object, or else deletes the object."""
+        self.write(name, self.read(name)[:-1] if is_truncated else None)
+
     # ---- Commands ----
 
     def run(self, *words: Any, status: int | None = 0, **variables: str) -> str:

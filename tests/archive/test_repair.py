@@ -17,10 +17,6 @@ ON_SHARDS = pytest.mark.one_topology(3, "the check does not depend on the shards
 IN_S3 = pytest.mark.one_topology(1, "each shard is checked alike")
 
 
-def damage(archive, name, is_truncated):
-    archive.write(name, archive.read(name)[:-1] if is_truncated else None)
-
-
 def wait_until_idle(cluster):
     wait_until("the archive has everything", lambda: all(
         node.info("persistence")["archive_lag_ms"] == "0" for node in cluster.nodes))
@@ -42,7 +38,7 @@ def truncate_newest_until_alarm(archive, archiver, kind, count):
             return True
         if newest not in names:
             names.add(newest)
-            damage(archive, newest, True)
+            archive.damage(newest, is_truncated=True)
         return False
     wait_until("the archiver notices the damage", is_noticed)
     return names
@@ -59,7 +55,7 @@ def test_an_idle_archiver_repairs_damage(new_cluster, archive):
     archiver.wait_for_set()
     archive.wait_for(value := write(cluster), 3)
     archive.catch_up(cluster)
-    damage(archive, segment_with(archive, value), False)
+    archive.damage(segment_with(archive, value), is_truncated=False)
     wait_for_repair(archive, archiver, cluster)
     assert "is missing the segments with the entries" in archiver.log()
     output = archive.verify(status=1)
@@ -85,7 +81,7 @@ def test_repairs_pause_and_do_not_shorten_the_history(new_cluster, in_directory)
     archive.catch_up(cluster)  # The segments that the early time needs are complete.
     for count in (1, 2):
         archive.wait_for(value := write(cluster, shards=[0]), 1)
-        damage(archive, segment_with(archive, value), False)
+        archive.damage(segment_with(archive, value), is_truncated=False)
         archiver.wait_for_log("the archive is repaired", count)
     archiver.stop()
     assert archive.data("--until", early) == expected
@@ -102,13 +98,13 @@ def test_a_damaged_id_object_has_a_remedy(new_cluster, in_directory):
     archiver = archive.follow(cluster)
     archiver.wait_for_set()
     archiver.stop()
-    damage(archive, "quorum-archive", True)
+    archive.damage("quorum-archive", is_truncated=True)
     archiver = archive.follow(cluster)
     assert archiver.wait() == 1
     for output in (archiver.log(), archive.verify(status=1), archive.refusal(status=1)):
         assert "delete it" in output and "use a time" not in output
 
-    damage(archive, "quorum-archive", False)
+    archive.damage("quorum-archive", is_truncated=False)
     assert "writes it again" in archive.verify(status=1)
     archive.options = []
     archiver = archive.follow(cluster)
@@ -149,7 +145,7 @@ def test_a_restarted_archiver_repairs_damage(new_cluster, archive):
         archive.catch_up(cluster)
         archiver.stop()
         assert archiver.log().count(ALARM) == (kind != "/log/")
-        damage(archive, archive.names(kind)[-1], is_truncated)
+        archive.damage(archive.names(kind)[-1], is_truncated)
         archiver = archive.follow(cluster)
         wait_for_repair(archive, archiver, cluster)
         assert "before it was archived" not in archiver.log() and "standby" not in archiver.log()
@@ -163,7 +159,7 @@ def test_a_restarted_archiver_names_the_damaged_snapshot_that_it_replaces(new_cl
     archive.catch_up(cluster)
     archiver.stop()
     manifest = archive.names("/snapshots/")[-1]
-    damage(archive, manifest, True)
+    archive.damage(manifest, is_truncated=True)
     archiver = archive.follow(cluster)
     archiver.wait_for_log("The archiver takes a new snapshot")
     assert re.search(rf"{re.escape(manifest)}.*The archiver takes a new snapshot", archiver.log())
@@ -445,7 +441,7 @@ def test_no_lag_means_that_the_newest_write_is_restored(new_cluster, in_director
     archiver.process.send_signal(signal.SIGCONT)
     wait_for_repair(archive, archiver, cluster)
     wait_until_idle(cluster)
-    damage(archive, "quorum-archive", True)
+    archive.damage("quorum-archive", is_truncated=True)
     wait_until("an archive that cannot be opened lags", lambda: lag_of(node) > 0)
 
 

@@ -213,7 +213,7 @@ def test_the_times_command_fails_for_a_damaged_manifest_and_for_an_unreadable_ar
     archiver.stop()
     assert "restorable" in archive.run("times", archive.location)
     for manifest in (manifests := archive.names("/points/")):
-        archive.write(manifest, archive.read(manifest)[:-1])
+        archive.damage(manifest, is_truncated=True)
     output = archive.run("times", archive.location, status=1)
     assert any(manifest in output for manifest in manifests), output
     (file := archive.directory / "file").write_text("not a directory")
@@ -236,7 +236,7 @@ def test_backups_without_follow(new_cluster, in_s3):
     with in_s3.restored("--until", time_text(time.time() + 3600)) as (_, output):
         assert "has no log for" in output
     newest = in_s3.names("/backups/")[-1]
-    in_s3.write(newest, in_s3.read(newest)[:-1])
+    in_s3.damage(newest, is_truncated=True)
     assert newest in in_s3.verify(status=1) and newest in in_s3.refusal(status=1)
     assert not list(in_s3.directory.glob("quorumctl-*"))
 

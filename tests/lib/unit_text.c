@@ -57,6 +57,17 @@ const char *unit_text_take(struct buf *buf)
     return (const char *)buf_slice(&taken).bytes;
 }
 
+uint32_t unit_text_split(const char *text, struct slice *words, uint32_t words_max)
+{
+    struct slice rest = slice_of_string(text);
+    uint32_t count = 0;
+    for (struct slice word; (word = slice_take_word(&rest)).size > 0;) {
+        CU_ASSERT_FATAL(count < words_max);
+        words[count++] = word;
+    }
+    return count;
+}
+
 void unit_capture_begin(void)
 {
     (void)fflush(NULL);

@@ -1,5 +1,5 @@
-/* unit_text.h -- assertions about texts that show the text when they fail, and capturing what a
- * function prints. */
+/* unit_text.h -- texts in unit tests: assertions that show the text when they fail, splitting into
+ * words, and capturing what a function prints. */
 #ifndef QUORUM_TESTS_LIB_UNIT_TEXT_H
 #define QUORUM_TESTS_LIB_UNIT_TEXT_H
 
@@ -19,6 +19,10 @@ bool unit_text_check(const char *text, const char *pattern, bool is_wanted);
 
 /* Empties a buffer and returns what it held as a string, valid until the next call. */
 const char *unit_text_take(struct buf *buf);
+
+/* Splits a text at its spaces, and returns the number of words, which borrow from the text.
+ * The test fails if there are more than words_max. */
+uint32_t unit_text_split(const char *text, struct slice *words, uint32_t words_max);
 
 /* What was written to standard output and standard error; valid until the next capture ends. */
 struct unit_printed {

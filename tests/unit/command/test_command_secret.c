@@ -9,11 +9,7 @@ static const char *shown(const char *text)
 {
     struct slice words[16];
     struct buf out = {0};
-    uint32_t count = 0;
-    struct slice rest = slice_of_string(text);
-    for (struct slice word; (word = slice_take_word(&rest)).size > 0;) {
-        words[count++] = word;
-    }
+    const uint32_t count = unit_text_split(text, words, sizeof(words) / sizeof(words[0]));
     for (uint32_t i = 0; i < count; i++) {
         bool is_secret = command_argument_is_secret(command_lookup_words(words, count), words, i);
         buf_append(&out, " ", i > 0);

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "command/command_keys.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "unit/command/play.h"
 
 enum { WORDS_MAX = 16 };
@@ -46,11 +46,7 @@ static void look(void *context, const char *line)
 {
     (void)context;
     struct slice words[WORDS_MAX];
-    uint32_t count = 0;
-    struct slice rest = slice_of_string(line + strlen("> "));
-    while (rest.size > 0) {
-        words[count++] = slice_take_word(&rest);
-    }
+    const uint32_t count = unit_text_split(line + strlen("> "), words, WORDS_MAX);
     struct slice used = buf_slice(&seen.used);
     for (struct slice key; (key = slice_take_word(&used)).size > 0;) {
         seen.count += unit_begins(line + strlen("> "), seen.command);
@@ -70,10 +66,7 @@ static void end(void *context)
 static void try_all(const char *setup, const char *command, const char *options, uint32_t length)
 {
     struct slice words[WORDS_MAX];
-    uint32_t count = 0;
-    for (struct slice rest = slice_of_string(options); rest.size > 0;) {
-        words[count++] = slice_take_word(&rest);
-    }
+    const uint32_t count = unit_text_split(options, words, WORDS_MAX);
     struct buf text = {0};
     struct buf out = {0};
     uint32_t sequences = 1;

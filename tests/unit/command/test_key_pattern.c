@@ -1,16 +1,13 @@
 /* test_key_pattern.c -- the pattern by which a command selects keys. */
 #include "command/command_keys.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 
 enum { WORDS_MAX = 8 };
 
 static bool has_pattern(const char *line, const char *expected)
 {
     struct slice words[WORDS_MAX] = {{0}};
-    uint32_t count = 0;
-    for (struct slice rest = slice_of_string(line); rest.size > 0 && count < WORDS_MAX;) {
-        words[count++] = slice_take_word(&rest);
-    }
+    const uint32_t count = unit_text_split(line, words, WORDS_MAX);
     return slice_equals(command_key_pattern(command_lookup(words[0]), words, count),
                         slice_of_string(expected));
 }

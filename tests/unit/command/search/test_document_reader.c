@@ -15,11 +15,10 @@ static struct buf out;
 
 static struct schema *parse(const char *definition)
 {
-    struct slice words[32] = {SLICE_LITERAL("index")};
-    struct text_list list = {words, 1};
-    for (struct slice rest = slice_of_string(definition); rest.size > 0;) {
-        words[list.count++] = slice_take_word(&rest);
-    }
+    enum { WORDS_MAX = 32 };
+    struct slice words[WORDS_MAX] = {SLICE_LITERAL("index")};
+    const struct text_list list = {words,
+                                   1 + unit_text_split(definition, words + 1, WORDS_MAX - 1)};
     struct schema *schema = schema_parse(list, &(struct search_error){{0}});
     CU_ASSERT_PTR_NOT_NULL_FATAL(schema);
     return schema;

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/hash.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "show_datum.h"
 
 enum { WORDS_MAX = 80, PARTS_MAX = 4, COLUMNS_MAX = 32 };
@@ -28,12 +28,7 @@ struct scenario {
 
 static struct text_list split(const char *text, struct slice words[WORDS_MAX])
 {
-    struct slice rest = slice_of_string(text);
-    uint32_t count = 0;
-    while ((words[count] = slice_take_word(&rest)).size > 0) {
-        count++;
-    }
-    return (struct text_list){words, count};
+    return (struct text_list){words, unit_text_split(text, words, WORDS_MAX)};
 }
 
 /* In document i, n is i, x is a fraction, and every fourth one has no color. */

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/prng.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "search/index/search_index.h"
 
 enum { KEYS = 2500, VIEWS = 3, FIELDS = 7, TEXT_BYTES = 400 };
@@ -19,10 +19,8 @@ static uint32_t values[KEYS]; /* 0: the key has no document */
 static struct schema *parse(const char *definition)
 {
     struct slice words[48];
-    struct text_list list = {words, 0};
-    for (struct slice rest = slice_of_string(definition); rest.size > 0;) {
-        words[list.count++] = slice_take_word(&rest);
-    }
+    const uint32_t count = unit_text_split(definition, words, sizeof(words) / sizeof(words[0]));
+    const struct text_list list = {words, count};
     struct schema *schema = schema_parse(list, &(struct search_error){{0}});
     CU_ASSERT_PTR_NOT_NULL_FATAL(schema);
     return schema;

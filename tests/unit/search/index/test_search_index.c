@@ -18,13 +18,10 @@ static struct search_work work;
 static void open_index(void)
 {
     struct slice words[24];
-    struct text_list list = {words, 0};
-    struct slice rest =
-        SLICE_LITERAL("index SCHEMA text TEXT SORTABLE number NUMERIC vector VECTOR "
-                      "FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
-    while (rest.size > 0) {
-        words[list.count++] = slice_take_word(&rest);
-    }
+    const char *definition = "index SCHEMA text TEXT SORTABLE number NUMERIC vector VECTOR "
+                             "FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2";
+    const uint32_t count = unit_text_split(definition, words, sizeof(words) / sizeof(words[0]));
+    const struct text_list list = {words, count};
     schema = schema_parse(list, &(struct search_error){{0}});
     CU_ASSERT_PTR_NOT_NULL_FATAL(schema);
     work = (struct search_work){0};
