@@ -18,7 +18,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from http_reference import http_page  # noqa: E402
-from lib.cluster import Cluster  # noqa: E402
+from lib.cluster import Cluster, eventually  # noqa: E402
 from pages import ROOT  # noqa: E402
 
 STATS = ROOT / "src" / "client" / "stats"
@@ -83,6 +83,12 @@ def observe_shards(build):
         return node.ask("INFO", "cluster").decode(), scraped[scraped.index("# HELP quorum_shard"):]
 
 
+def metrics_if_leading(node):
+    """On a busy machine, a leader can step down for a while, and then lacks the metrics of its peers."""
+    scraped = node.open("/metrics").read().decode()
+    return scraped if "\nquorum_raft_is_leader 1\n" in scraped else None
+
+
 def observe(build):
     """Returns INFO of a leader and a follower, and the leader's metrics."""
     with tempfile.TemporaryDirectory() as directory:
@@ -95,7 +101,7 @@ def observe(build):
             cluster.nodes[0].text("NOSUCH")  # gives quorum_errors_total a sample
             cluster.nodes[0].ask(*"FT.CREATE index SCHEMA text TEXT".split())
             cluster.nodes[0].ask("FT.INFO", "index")  # the metrics of indexes now have samples
-            scraped = cluster.nodes[0].open("/metrics").read().decode()
+            scraped = eventually("the first node leads", lambda: metrics_if_leading(cluster.nodes[0]))
             return "".join(node.text("INFO", "all") for node in cluster.nodes[:2]), scraped
 
 
