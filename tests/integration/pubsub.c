@@ -43,6 +43,7 @@ static void publish_some(const struct cluster *cluster, const char *channel, con
     }
     for (uint32_t i = 0; i < MESSAGES; i++) {
         expect(publishers[i % NODES], ":1", "PUBLISH %s %s-%u", channel, prefix, i);
+        check_note_progress();
     }
     for (uint32_t i = 0; i < NODES; i++) {
         redisFree(publishers[i]);
