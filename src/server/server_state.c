@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/logger.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/signals.h"
 #include "replica/snapshot/snapshot_repair.h"
 #include "server/server_internal.h"
@@ -170,7 +171,7 @@ static void report_rows(struct server *server)
 {
     enum { TURN_US = 1000 };
     uint64_t end_us = 0;
-    if (server_release_holds_loads(server)) {
+    if (server_release_holds_loads(server) || cold_limit_holds_loads(server->loop.replica)) {
         state_store_leave_rows(server->state);
         return;
     }

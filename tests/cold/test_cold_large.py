@@ -131,6 +131,28 @@ def test_reads_of_values_of_another_size_stay_within_the_memory_of_a_container(n
             node.stop()
 
 
+@pytest.mark.one_topology(1, "each node decides alone")
+def test_reads_of_large_values_wait_until_small_ones_are_dropped(new_cluster):
+    node = new_cluster(1, ["--maxmemory=100mb", "--maxdata=1gb"]).running()
+    for size, batches in (MB, 100), (300, 60):
+        for batch in range(batches):
+            pairs = [word for i in range(MB // size) for word in (f"{size}:{batch}:{i}", b"v" * size)]
+            eventually("the values are stored", lambda pairs=pairs: node.ask("MSET", *pairs))
+    node.ask("SAVE")
+
+    def read(first: int) -> int:
+        """Returns the most memory that it has seen in use."""
+        most = 0
+        with node.client() as client:
+            for batch in range(first, 100, 8):
+                assert client.ask("GET", f"{MB}:{batch}:0") == b"v" * MB
+                most = max(most, figure(node, "used_memory"))
+        return most
+
+    with ThreadPoolExecutor(8) as pool:
+        assert max(pool.map(read, range(8))) < 108 * MB
+
+
 def test_lengths_and_sizes_read_no_value(new_cluster):
     cluster = new_cluster(1)
     run_on_all(cluster.running(), 0)

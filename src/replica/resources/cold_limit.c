@@ -8,6 +8,7 @@
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/eviction.h"
+#include "replica/resources/loads.h"
 #include "replica/snapshot/snapshot.h"
 
 enum {
@@ -18,6 +19,8 @@ enum {
     /* A start applies this much more, so that it shows what the node showed before. */
     START_SLACK_BYTES = 64 * 1024 * 1024,
     MIX_BYTES_MIN = 1024 * 1024, /* less data says little about the sizes of later values */
+    /* Rows are held back while owed_bytes exceeds loads_bytes_max divided by this. */
+    OWED_DIVISOR = 4,
     QUICK_SNAPSHOT_MS = 500,
     TURN_US = 1000,
     TURN_STEPS_MAX = 256, /* a simulated clock may stand still */
@@ -197,9 +200,18 @@ static void review(struct replica *replica)
                           log_clock_estimate(&replica->clock, replica->now_ms));
 }
 
+static uint64_t count_values_bytes(const struct keyspace *keyspace)
+{
+    const struct cold_figures figures = keyspace_cold_figures(keyspace);
+    return figures.loose_bytes + figures.cached_bytes;
+}
+
 bool cold_limit_turn(struct replica *replica)
 {
     struct keyspace *keyspace = replica->keyspace;
+    /* Nothing is owed afterwards, unless this turn runs out of time while it drops values. */
+    const uint64_t owed_bytes = replica->cold->owed_bytes;
+    replica->cold->owed_bytes = 0;
     replica->cold->is_needed = cold_limit_is_needed(replica);
     if (!replica->cold->is_on && cold_limit_maxdata(replica) == 0 &&
         !keyspace_has_stubs(keyspace) && replica->options.memory.value_bytes_max == 0) {
@@ -209,6 +221,7 @@ bool cold_limit_turn(struct replica *replica)
     if (!replica->cold->is_on) {
         return replica->has_started && keyspace_has_stubs(keyspace) && keyspace_warm_some(keyspace);
     }
+    const uint64_t before_bytes = owed_bytes == 0 ? 0 : count_values_bytes(keyspace);
     if (!keyspace_drop_some(keyspace)) {
         return false;
     }
@@ -218,7 +231,17 @@ bool cold_limit_turn(struct replica *replica)
             return false;
         }
     }
+    const uint64_t dropped_bytes = minus_u64(before_bytes, count_values_bytes(keyspace));
+    replica->cold->owed_bytes = minus_u64(owed_bytes, dropped_bytes);
     return true;
+}
+
+/* No turn drops values while a command is paused. That command may be waiting for a row, so
+ * holding rows then would deadlock. */
+bool cold_limit_holds_loads(const struct replica *replica)
+{
+    return replica->cold->owed_bytes > loads_bytes_max(replica) / OWED_DIVISOR &&
+           !replica_is_paused(replica);
 }
 
 struct unsaved_memory cold_limit_unsaved(const struct replica *replica)

@@ -32,6 +32,7 @@ struct cold_limit {
     uint64_t memory_bytes_max; /* for the data and its indexes; UINT64_MAX: no limit is known */
     uint64_t values_bytes_max; /* what the pinned data leaves of that */
     uint64_t values_bytes_cap; /* set by a replay, which has no member's limit; 0: none */
+    uint64_t owed_bytes;       /* loaded from disk, and not yet made up for by dropped values */
     struct value_gate gate;
 };
 
@@ -71,6 +72,10 @@ bool cold_limit_is_needed(const struct replica *replica);
 /* Reviews the limit, and drops or loads values for about a millisecond. Not while a command is
  * paused. True: there is more to do. */
 bool cold_limit_turn(struct replica *replica);
+
+/* Whether the host must keep back the rows that it has read, because dropping has fallen behind.
+ * Loading one large value takes less time than dropping the many small ones that it displaces. */
+bool cold_limit_holds_loads(const struct replica *replica);
 
 /* Whether memory could hold the pinned data plus all values with parts. */
 bool cold_limit_fits_parts(const struct replica *replica);

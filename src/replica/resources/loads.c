@@ -235,6 +235,7 @@ enum result replica_on_row_read(struct replica *replica, uint64_t number, const 
     loads->count--;
     loads->counts[load->rank]--;
     loads->bytes -= load->bytes;
+    replica->cold->owed_bytes += load->bytes;
     list_remove(&load->link);
     list_remove(&load->log_link);
     if (load->is_void) {
@@ -253,7 +254,8 @@ enum result replica_on_row_read(struct replica *replica, uint64_t number, const 
     return result;
 }
 
-/* The oldest load waits for no other, so this is the disk's own time. */
+/* The oldest load waits for no other, so this is the disk's own time, plus any time for which the
+ * host has held the row back to save memory. */
 uint64_t replica_row_waited_ms(const struct replica *replica)
 {
     const struct loads *loads = replica->loads;
