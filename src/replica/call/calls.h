@@ -109,7 +109,8 @@ bool calls_is_shard_gone(const struct replica *replica, const struct open_call *
 /* Sends it, once. Its number and catalog are filled in, and it is copied. Unless an answer comes
  * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. Each report that the
  * shard is still running the call moves the deadline to request-timeout from then. Time on a busy
- * link does not count, nor does time in which a lock waits for a transaction on a busy link. */
+ * link does not count, nor does time in which a lock waits for a transaction on a busy link.
+ * A LOCK, a STEP or a decision ends at once with CALL_UNSENT if calls_is_shard_down. */
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms);
 

@@ -1,6 +1,7 @@
 /* test_forward_stall.c -- plain clients of three shards while a node's disk hangs. */
 #include "lib/unit.h"
 #include "lib/unit_text.h"
+#include "replica/call/calls_internal.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/disk_stall.h"
 #include "unit/client/forward/forward_lab.h"
@@ -119,6 +120,45 @@ UNIT_TEST(forward_stall, no_shard_is_locked_whole_while_another_one_cannot_commi
         expect_soon(shard_lab_client(1), "INCR b;INCR c", ":1...:1...");
         EXPECT_TEXT(lab_client_hear(shard_lab_client(0), 2 * TIMEOUT_MS),
                     "-CLUSTERDOWN shard 2...");
+        shard_lab_run(HANG_MS);
+        forward_lab_close();
+    }
+}
+
+/* Each transaction gets its lock on shard 0 in turn, and then needs one on shard 2. */
+UNIT_TEST(forward_stall, a_queue_of_locks_ends_soon_after_their_next_shard_has_failed)
+{
+    enum { CLIENTS = 40 };
+    static const char *const commands[] = {"MSET b 1 a 1", "SUNIONSTORE b {a}set",
+                                           "EVAL return(redis.call('DEL',KEYS[1],KEYS[2])) 2 b a"};
+    static struct lab_client clients[CLIENTS];
+    for (int is_crashed = 0; is_crashed <= 1; is_crashed++) {
+        forward_lab_open(1);
+        struct lab_node *healthy = shard_lab_leader(0);
+        struct lab_node *sick = shard_lab_leader(2);
+        for (uint32_t i = 0; i < CLIENTS; i++) {
+            lab_client_open(&clients[i], shard_lab_leader(i % 2), NULL);
+            lab_client_say(&clients[i], commands[i % (sizeof(commands) / sizeof(commands[0]))]);
+        }
+        for (uint32_t ms = 0; ms < TIMEOUT_MS && healthy->replica->calls->locks.table.count < 10;
+             ms++) {
+            shard_lab_run(1);
+        }
+        CU_ASSERT(healthy->replica->calls->locks.table.count >= 10);
+        if (is_crashed) {
+            lab_crash(sick);
+        } else {
+            sick->disk.stalls_until_ms = sick->lab->now_ms + HANG_MS;
+        }
+        shard_lab_run(is_crashed ? 3 * AT_ONCE_MS : TIMEOUT_MS + 2 * AT_ONCE_MS);
+        CU_ASSERT_EQUAL(healthy->replica->calls->locks.table.count, 0);
+        for (uint32_t i = 0; i < CLIENTS; i++) {
+            lab_client_close(&clients[i]);
+            lab_client_deinit(&clients[i]);
+        }
+        if (is_crashed) {
+            lab_start(sick);
+        }
         shard_lab_run(HANG_MS);
         forward_lab_close();
     }
