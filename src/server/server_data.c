@@ -22,6 +22,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/logger.h"
@@ -68,6 +69,26 @@ static bool open_reserve(struct server *server, struct server_data *data)
     return is_open;
 }
 
+/* Returns when it is worth opening a store again. Each try logs errors and may read the whole log.
+ * Some tries are made anyway, because the free space does not show a quota. */
+static void await_space(struct server *server)
+{
+    enum { POLL_US = 20 * 1000, PAUSE_MS_MIN = 500, PAUSE_MS_MAX = 10 * 1000 };
+    const char *directory = server->config->data;
+    const uint64_t begun_us = loop_monotonic_us();
+    const uint64_t free_bytes = disk_reserve_room(NULL, directory).free_bytes;
+    logger_log(LOGGER_WARNING, "this node waits for free disk space in %s, and then starts",
+               directory);
+    server->starting.lacks_space = true;
+    while (elapsed_ms(begun_us) < PAUSE_MS_MIN ||
+           (elapsed_ms(begun_us) < PAUSE_MS_MAX &&
+            disk_reserve_room(NULL, directory).free_bytes <= free_bytes)) {
+        (void)usleep(POLL_US);
+        server_starting_turn(server);
+    }
+    server->starting.lacks_space = false;
+}
+
 static enum result open_state(struct server *server, struct server_data *data)
 {
     struct state_store_options options = {.directory = server->config->data,
@@ -79,7 +100,11 @@ static enum result open_state(struct server *server, struct server_data *data)
         enum { WAL_FACTOR = 8 }; /* twice the size of a full log file */
         start_space_free(&options, WAL_FACTOR * server->config->wal_max_bytes);
     }
-    return state_store_open(&options, &data->state, &server->state);
+    enum result result;
+    while ((result = state_store_open(&options, &data->state, &server->state)) == RESULT_FULL) {
+        await_space(server);
+    }
+    return result;
 }
 
 static struct log_store_options log_options(struct server *server, bool is_new)
@@ -123,7 +148,10 @@ static enum result open_log(struct server *server, bool is_new, struct server_da
         data->is_state_damaged || data->is_state_missing ? 0 : data->state.index;
     options.is_needed = is_skip;
     uint64_t begun_us = loop_monotonic_us();
-    enum result result = log_store_open(&options, &data->log, &server->store);
+    enum result result;
+    while ((result = log_store_open(&options, &data->log, &server->store)) == RESULT_FULL) {
+        await_space(server);
+    }
     data->log_ms = elapsed_ms(begun_us);
     return result;
 }

@@ -80,6 +80,7 @@ struct server_starting {
     struct http_server *health;
     uint64_t turned_ms;
     uint64_t told_ms;
+    bool lacks_space; /* a store cannot be opened until disk space is free */
 };
 
 /* What the service manager was told; see server_service.c. */

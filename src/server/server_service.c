@@ -39,9 +39,10 @@ void server_service_starting(struct server *server)
     if (server->service.second_event != NULL) {
         return; /* It is ready as far as that goes, and waits for others. */
     }
-    (void)service_notify_send(&server->service.notify,
-                              "EXTEND_TIMEOUT_USEC=%d000000\nSTATUS=not ready: reading its data",
-                              PATIENCE_SECONDS);
+    (void)service_notify_send(
+        &server->service.notify, "EXTEND_TIMEOUT_USEC=%d000000\nSTATUS=not ready: %s",
+        PATIENCE_SECONDS,
+        server->starting.lacks_space ? "waiting for free disk space" : "reading its data");
 }
 
 /* ---- From then on ---- */

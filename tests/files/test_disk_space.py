@@ -296,6 +296,32 @@ def store(node, kind, keys, lap=0):
             assert not errors_of(client, (kind.write(key, lap) for key in batch))
 
 
+@pytest.mark.one_topology(1, "each node waits for its own disk")
+@pytest.mark.parametrize("is_new", [False, True], ids=["restarted", "new"])
+def test_a_node_that_lacks_the_space_to_start_waits_for_it(build, is_new):
+    cluster, kind, keys = Cluster(build, options=["--disk-reserve=0", "--disk-free-min=1mb"]), KINDS["medium"], range(100)
+    node = cluster.nodes[0]
+    disk = Disk(node, 100)
+    with cluster:
+        store(node, kind, keys)
+        node.kill()
+        if is_new:
+            for file in disk.path.iterdir():
+                file.unlink()
+        else:
+            # The unused end of the WAL would give the node enough space.
+            os.link(disk.path / "raft.db-wal", disk.path / "second-name")
+        disk.take_all()
+        node.start()
+        node.wait_for_log("waits for free disk space")
+        assert node.open("/livez").status == 200
+        (disk.path / "filler").unlink()
+        node.wait_ready()
+        await_writes(cluster)
+        if not is_new:
+            assert_values(node, kind, keys, 0)
+
+
 @pytest.mark.one_topology(1, "the shards do not matter to threads")
 def test_the_thread_that_delayed_writes_wait_for_has_the_priority_of_the_node(new_cluster):
     node = new_cluster(1).running()

@@ -141,7 +141,7 @@ enum result log_end_open(struct raft_db *db)
     }
     const bool is_full = is_disk_full();
     logger_log(LOGGER_ERROR, "cannot write %s: %s; %s", path, strerror(errno),
-               is_full ? "free up space on that file system, then start again" : REMEDY_IO);
+               is_full ? "free up space on that file system" : REMEDY_IO);
     return is_full ? RESULT_FULL : RESULT_IO;
 }
 

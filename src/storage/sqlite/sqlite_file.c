@@ -57,7 +57,7 @@ static const char *remedy_of(const struct sqlite_file *file, int code)
 {
     switch (code) {
     case SQLITE_FULL:
-        return "free up space on that file system, then start again";
+        return "free up space on that file system";
     case SQLITE_NOMEM:
         return "the machine is out of memory";
     case SQLITE_BUSY:

@@ -18,7 +18,7 @@ static enum result failed(const char *what, const char *path)
 {
     bool is_full = errno == ENOSPC || errno == EDQUOT;
     logger_log(LOGGER_ERROR, "cannot %s %s: %s; %s", what, path, strerror(errno),
-               is_full ? "free up space on that file system, then start again"
+               is_full ? "free up space on that file system"
                        : "check the disk and the kernel's messages (dmesg) before starting again");
     return is_full ? RESULT_FULL : RESULT_IO;
 }
