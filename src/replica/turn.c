@@ -30,6 +30,7 @@
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/indexes.h"
+#include "replica/resources/loads.h"
 #include "replica/resources/log_debt.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/resources/recency.h"
@@ -432,6 +433,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     if (!replica_is_paused(replica)) {
         has_more = keyspace_do_housekeeping(replica->keyspace) || has_more;
         has_more = cold_limit_turn(replica) || has_more;
+        loads_serve_queue(replica);
     }
     has_more = calls_turn(replica) || indexes_have_work(replica) || has_more;
     shards_flush(replica);

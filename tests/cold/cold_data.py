@@ -2,6 +2,7 @@
 
 import os
 import random
+import re
 import shlex
 import shutil
 import subprocess
@@ -25,6 +26,10 @@ def value_of(number: int) -> bytes:
 
 def figure(node: Node, name: str) -> int:
     return int(node.info("memory")[name])
+
+
+def read_status(node, field: str) -> int:
+    return int(re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[1]) * 1024
 
 
 def fill(cluster: Cluster, keys: int = KEYS) -> None:

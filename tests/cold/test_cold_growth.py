@@ -2,9 +2,9 @@
 
 import pytest
 
+from cold_data import read_status
 from lib.cluster import Error, eventually, wait_until
 from test_cold_limits import MB, transact, with_large_values
-from test_cold_transactions import read_status
 
 FILL = "for i = ARGV[1], ARGV[2] do redis.call('SET', KEYS[1] .. ':' .. i, ARGV[3]) end"
 WRITES = {

@@ -3,10 +3,11 @@
 import json
 import os
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
 import pytest
 
-from cold_data import MEMORY_BYTES, TIERED, await_cold, figure
+from cold_data import MEMORY_BYTES, TIERED, await_cold, figure, read_status
 from lib.cgroup import memory_cgroup
 from lib.cluster import PATIENT, Cluster, Error, Node, eventually
 
@@ -100,32 +101,45 @@ def test_a_restored_value_leaves_memory_again_after_a_write_without_effect(new_c
         assert sorted(node.ask("SMEMBERS", "k")) == [word.encode() for word in WORDS]
 
 
+def names(size: int, batch: int) -> list[str]:
+    """The keys of about 1 MB of values."""
+    return [f"{size}:{batch}:{i}" for i in range(MB // size)]
+
+
+def store_batch(node: Node, size: int, batch: int) -> None:
+    pairs = [word for name in names(size, batch) for word in (name, b"v" * size)]
+    eventually("the values are stored", lambda: node.ask("MSET", *pairs))
+
+
+def read_batches(node: Node, size: int, batches: int) -> int:
+    """Reads them with eight clients, and returns the most memory that those have seen in use."""
+    def read(first: int) -> int:
+        most = 0
+        with node.client() as client:
+            for batch in range(first, batches, 8):
+                assert set(client.pipeline(("GET", name) for name in names(size, batch))) == {b"v" * size}
+                most = max(most, figure(node, "used_memory"))
+        return most
+
+    with ThreadPoolExecutor(8) as pool:
+        return max(pool.map(read, range(8)))
+
+
 @pytest.mark.long
 @pytest.mark.skipif(os.geteuid() != 0, reason="a memory cgroup needs root")
 @pytest.mark.one_topology(1, "each node decides alone")
 @pytest.mark.parametrize("sizes", [(MB, 500), (500, MB)])
 def test_reads_of_values_of_another_size_stay_within_the_memory_of_a_container(new_cluster, sizes):
     node = new_cluster(1, ["--maxmemory=358mb", "--maxdata=4gb"]).running()
-
-    def names(size: int, batch: int) -> list[str]:
-        return [f"{size}:{batch}:{i}" for i in range(MB // size)]
-
-    def read(first: int) -> None:
-        with node.client() as client:
-            for batch in range(first, 330, 8):
-                assert set(client.pipeline(("GET", name) for name in names(sizes[0], batch))) == {b"v" * sizes[0]}
-
     with memory_cgroup(node.name, 512 * MB) as node.wrapper:
         try:
             node.restart()
             for size in sizes:
                 for batch in range(330):
-                    pairs = [word for name in names(size, batch) for word in (name, b"v" * size)]
-                    eventually("the values are stored", lambda pairs=pairs: node.ask("MSET", *pairs))
+                    store_batch(node, size, batch)
                     assert figure(node, "allocator_frag_bytes") < 64 * MB
             node.ask("SAVE")
-            with ThreadPoolExecutor(8) as pool:
-                list(pool.map(read, range(8)))
+            read_batches(node, sizes[0], 330)
             assert figure(node, "cold_bytes") > 200 * MB and figure(node, "cold_reads") > 200
         finally:
             node.stop()
@@ -136,21 +150,35 @@ def test_reads_of_large_values_wait_until_small_ones_are_dropped(new_cluster):
     node = new_cluster(1, ["--maxmemory=100mb", "--maxdata=1gb"]).running()
     for size, batches in (MB, 100), (300, 60):
         for batch in range(batches):
-            pairs = [word for i in range(MB // size) for word in (f"{size}:{batch}:{i}", b"v" * size)]
-            eventually("the values are stored", lambda pairs=pairs: node.ask("MSET", *pairs))
+            store_batch(node, size, batch)
     node.ask("SAVE")
+    assert read_batches(node, MB, 100) < 108 * MB
 
-    def read(first: int) -> int:
-        """Returns the most memory that it has seen in use."""
-        most = 0
-        with node.client() as client:
-            for batch in range(first, 100, 8):
-                assert client.ask("GET", f"{MB}:{batch}:0") == b"v" * MB
-                most = max(most, figure(node, "used_memory"))
-        return most
 
-    with ThreadPoolExecutor(8) as pool:
-        assert max(pool.map(read, range(8))) < 108 * MB
+@pytest.mark.parametrize("write, read, reply", [
+    (["SET", "v" * MB], ["GETRANGE", 5, 6], b"vv"),
+    (["HSET", *(word for i in range(100) for word in (i, "v" * 10_000))], ["HSTRLEN", 5], 10_000)], ids=["string", "hash"])
+def test_queued_reads_do_not_fill_the_memory_during_a_long_script(new_cluster, write, read, reply):
+    cluster = new_cluster(1, ["--maxmemory=32mb"])
+    node, tag = cluster.running(), cluster.key_in(0)
+    keys = [f"{{{tag}}}{i}" for i in range(200)]
+    for key in keys:
+        eventually("the value is stored", lambda key=key: node.ask(write[0], key, *write[1:]) is not None)
+    node.ask("SAVE")
+    node.restart()
+    before = read_status(node, "VmHWM")
+    with ExitStack() as stack:
+        # With shards, the reads are calls from another node.
+        readers = [stack.enter_context(cluster.nodes[-1].client()) for _ in keys]
+        script = stack.enter_context(node.client())
+        node.pause()
+        for reader, key in zip(readers, keys):
+            reader.send(read[0], key, *read[1:])
+        node.resume()
+        assert readers[0].read() == reply
+        script.ask("EVAL", "for i = 1, 1e8 do end", 1, tag)
+        assert [reader.read() for reader in readers[1:]] == [reply] * len(keys[1:])
+    assert read_status(node, "VmHWM") - before < 64 * MB
 
 
 def test_lengths_and_sizes_read_no_value(new_cluster):

@@ -1,13 +1,12 @@
 """test_cold_transactions.py -- with maxdata, a transaction runs whole or not at all, whatever its commands are."""
 
-import re
 import resource
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
-from cold_data import MEMORY_BYTES, TIERED, await_cold, figure
+from cold_data import MEMORY_BYTES, TIERED, await_cold, figure, read_status
 from lib.cluster import Error, eventually, wait_until
 from test_cold_limits import MB, transact, with_large_values
 
@@ -19,10 +18,6 @@ INDEX = ("FT.CREATE", "index", "PREFIX", 1, "document:", "SCHEMA", "field", "TAG
 @pytest.fixture
 def large(new_cluster):
     return with_large_values(new_cluster, 1, f"--maxmemory={MEMORY_BYTES}")
-
-
-def read_status(node, field: str) -> int:
-    return int(re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[1]) * 1024
 
 
 def reset_peak_when_cold(node) -> int:

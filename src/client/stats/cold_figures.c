@@ -40,7 +40,7 @@ static struct figures gather(const struct replica *replica)
          "Limit for the pinned memory; 0 without maxdata.", cold_limit_pinned_bytes_max(replica),
          false},
         {"hot_value_memory:", "quorum_memory_hot_values_bytes",
-         "Memory of the values that can be dropped.", cold.loose_bytes + cold.cached_bytes, false},
+         "Memory of the values that can be dropped.", cold_figures_hot_bytes(cold), false},
         {"cold_keys:", "quorum_cold_keys", "Keys whose values are only on disk.", cold.cold_keys,
          false},
         {"cold_stream_nodes:", "quorum_cold_stream_nodes",

@@ -139,6 +139,12 @@ struct cold_figures {
 };
 struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace);
 
+/* The memory that keyspace_limit_values limits. */
+static inline uint64_t cold_figures_hot_bytes(struct cold_figures figures)
+{
+    return figures.loose_bytes + figures.cached_bytes;
+}
+
 /* A counter of the disk's work for commands: the values that they had to load while they ran, and
  * those that they left for a snapshot. It differs between nodes. */
 uint64_t keyspace_traffic_bytes(const struct keyspace *keyspace);

@@ -223,7 +223,7 @@ static bool is_over_limit(const struct keyspace *keyspace, const struct cold_fig
         cold->idle_rounds >= IDLE_ROUNDS_MAX) {
         return false;
     }
-    const uint64_t bytes = figures->loose_bytes + figures->cached_bytes;
+    const uint64_t bytes = cold_figures_hot_bytes(*figures);
     if (cold->displaced_bytes > 0) {
         return bytes + cold->displaced_bytes > cold->bytes_max;
     }

@@ -202,8 +202,7 @@ static void review(struct replica *replica)
 
 static uint64_t count_values_bytes(const struct keyspace *keyspace)
 {
-    const struct cold_figures figures = keyspace_cold_figures(keyspace);
-    return figures.loose_bytes + figures.cached_bytes;
+    return cold_figures_hot_bytes(keyspace_cold_figures(keyspace));
 }
 
 bool cold_limit_turn(struct replica *replica)
@@ -242,6 +241,12 @@ bool cold_limit_holds_loads(const struct replica *replica)
 {
     return replica->cold->owed_bytes > loads_bytes_max(replica) / OWED_DIVISOR &&
            !replica_is_paused(replica);
+}
+
+bool cold_limit_holds_reads(const struct replica *replica)
+{
+    return replica_is_paused(replica) &&
+           count_values_bytes(replica->keyspace) > replica->cold->values_bytes_max;
 }
 
 struct unsaved_memory cold_limit_unsaved(const struct replica *replica)

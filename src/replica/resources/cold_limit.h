@@ -77,6 +77,10 @@ bool cold_limit_turn(struct replica *replica);
  * Loading one large value takes less time than dropping the many small ones that it displaces. */
 bool cold_limit_holds_loads(const struct replica *replica);
 
+/* Whether the queued loads of reads must wait, because the values have used up their memory while
+ * a command is paused. No value is dropped until that command continues, and no read runs. */
+bool cold_limit_holds_reads(const struct replica *replica);
+
 /* Whether memory could hold the pinned data plus all values with parts. */
 bool cold_limit_fits_parts(const struct replica *replica);
 

@@ -79,13 +79,14 @@ static bool can_start(const struct replica *replica, enum load_rank rank)
            is_within_share(replica, rank, loads->count, is_starved ? 0 : loads->bytes);
 }
 
-static struct load *enqueue(struct replica *replica, const struct row_name *name, uint64_t bytes)
+static struct load *enqueue(struct replica *replica, const struct row_name *name, uint64_t bytes,
+                            enum load_rank rank)
 {
     struct loads *loads = replica->loads;
     struct load *load = mem_alloc(sizeof(*load) + name->key.size);
     struct load **bucket = bucket_of(replica, name);
-    *load =
-        (struct load){.next = *bucket, .bytes = bytes, .ticket = ++loads->orders, .name = *name};
+    *load = (struct load){
+        .next = *bucket, .bytes = bytes, .ticket = ++loads->orders, .rank = rank, .name = *name};
     if (name->key.size > 0) {
         memcpy(load->key, name->key.bytes, name->key.size);
     }
@@ -125,15 +126,21 @@ static void start(struct replica *replica, struct load *load, enum load_rank ran
                             rank == LOAD_FOR_LOG || rank == LOAD_FOR_LONE_READ);
 }
 
-static void serve_queue(struct replica *replica)
+void loads_serve_queue(struct replica *replica)
 {
     const struct list *queue = &replica->loads->queue;
     const struct list *lone = &replica->loads->lone;
-    while (!list_is_empty(lone) && can_start(replica, LOAD_FOR_LONE_READ)) {
+    const bool holds_reads = !list_is_empty(queue) && cold_limit_holds_reads(replica);
+    while (!holds_reads && !list_is_empty(lone) && can_start(replica, LOAD_FOR_LONE_READ)) {
         start(replica, LIST_MEMBER(lone->next, struct load, lone_link), LOAD_FOR_LONE_READ);
     }
     while (!list_is_empty(queue) && can_start(replica, LOAD_FOR_READ)) {
-        start(replica, LIST_MEMBER(queue->next, struct load, link), LOAD_FOR_READ);
+        struct load *load = LIST_MEMBER(queue->next, struct load, link);
+        /* The paused command may have ordered values ahead, and can_queue has limited those. */
+        if (holds_reads && load->rank != LOAD_AHEAD) {
+            return;
+        }
+        start(replica, load, LOAD_FOR_READ);
     }
 }
 
@@ -166,13 +173,13 @@ static bool order(void *context, const struct row_name *name, uint64_t bytes, en
         if (loads->is_detached || (!passes && !can_queue(replica, rank))) {
             return false;
         }
-        load = load != NULL ? load : enqueue(replica, name, bytes);
+        load = load != NULL ? load : enqueue(replica, name, bytes, rank);
         if (passes) {
             start(replica, load, rank);
         } else if (rank == LOAD_FOR_LONE_READ && list_is_empty(&load->lone_link)) {
             list_push_back(&loads->lone, &load->lone_link);
         }
-        serve_queue(replica);
+        loads_serve_queue(replica);
     }
     if (loads->awaited == NULL || load->ticket >= loads->awaited->ticket) {
         loads->awaited = load;
@@ -250,7 +257,7 @@ enum result replica_on_row_read(struct replica *replica, uint64_t number, const 
     const enum result result = keyspace_install(replica->keyspace, &load->name, value);
     loads->awaited = NULL;
     free_load(replica, load);
-    serve_queue(replica);
+    loads_serve_queue(replica);
     return result;
 }
 
