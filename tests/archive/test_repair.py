@@ -158,11 +158,13 @@ def test_a_restarted_archiver_names_the_damaged_snapshot_that_it_replaces(new_cl
     archiver.wait_for_set()
     archive.catch_up(cluster)
     archiver.stop()
+    assert "takes a new snapshot" not in archiver.log()
     manifest = archive.names("/snapshots/")[-1]
     archive.damage(manifest, is_truncated=True)
     archiver = archive.follow(cluster)
-    archiver.wait_for_log("The archiver takes a new snapshot")
-    assert re.search(rf"{re.escape(manifest)}.*The archiver takes a new snapshot", archiver.log())
+    # The thread that follows the shard and the one that checks the newest point both read the manifest.
+    warning = rf"{re.escape(manifest)}.*The archiver (takes a new snapshot|starts afresh with a full set)"
+    wait_until("the archiver names the manifest", lambda: re.search(warning, archiver.log()))
     archiver.wait_for_set()
     archive.catch_up(cluster)
     with archive.restored() as (node, _):

@@ -128,7 +128,10 @@ def test_slow_uploads_may_exceed_the_memory_of_the_node(node, protocol):
     def upload(_):
         with connect(node, protocol) as sender:
             for at in range(0, len(request), 30_000):
-                sender.sendall(request[at:at + 30_000])
+                try:
+                    sender.sendall(request[at:at + 30_000])
+                except BrokenPipeError:
+                    pytest.fail(f"the node closed the connection after {at} bytes, with {sender.recv(1000)!r}")
                 time.sleep(0.2)
             return is_acknowledged(sender)
 

@@ -7,7 +7,8 @@ enum { COMMANDS = 4 };
 
 static const char *const names[COMMANDS] = {"a", "b", "c", "d"};
 
-/* Writes the record of the command names[position], which has called PING 'position' times. */
+/* Writes the record of the command names[position], which has called PING 'position' times,
+ * and has omitted ten times as many calls. */
 static void put_record(struct buf *records, uint32_t position, bool wants_arguments)
 {
     struct trace_writer writer = {.out = records, .wants_arguments = wants_arguments};
@@ -22,6 +23,7 @@ static void put_record(struct buf *records, uint32_t position, bool wants_argume
     for (uint32_t i = 0; i < position; i++) {
         CU_ASSERT_TRUE(trace_call(&executor, &call, true, 0));
     }
+    writer.omitted = UINT64_C(10) * position;
     const struct slice name = slice_of_string(names[position]);
     trace_end(&executor, &(struct command_context){.arguments = &name, .arguments_count = 1});
     trace_deinit(&writer);
@@ -77,6 +79,7 @@ UNIT_TEST(script_trace, each_record_is_taken_once_in_any_order)
         for (uint32_t at = 0; at < COMMANDS; at++) {
             struct trace trace = {0};
             CU_ASSERT_TRUE(take(&records, orders[i][at], &trace));
+            CU_ASSERT_EQUAL(trace.omitted, UINT64_C(10) * orders[i][at]);
             CU_ASSERT_EQUAL(count_calls(&trace), orders[i][at]);
             CU_ASSERT_FALSE(take(&records, orders[i][at], &trace));
         }

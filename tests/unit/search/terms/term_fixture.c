@@ -3,16 +3,14 @@
 
 #include "base/assert.h"
 #include "lib/unit.h"
+#include "lib/unit_text.h"
 
 enum { WORDS_MAX = 32, FIELDS_MAX = 5, VALUES_MAX = 4 };
 
 void term_fixture_open(struct term_fixture *fixture, const char *definition)
 {
     struct slice words[WORDS_MAX] = {SLICE_LITERAL("index")};
-    uint32_t count = 1;
-    for (struct slice rest = slice_of_string(definition); rest.size > 0; count++) {
-        words[count] = slice_take_word(&rest);
-    }
+    const uint32_t count = 1 + unit_text_split(definition, words + 1, WORDS_MAX - 1);
     *fixture = (struct term_fixture){0};
     fixture->schema = schema_parse((struct text_list){words, count}, &fixture->error);
     ASSERT(fixture->schema != NULL);
