@@ -417,6 +417,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     propose_entries(replica);
     if (!replica_is_paused(replica)) {
         entry_values_order(replica);
+        loads_serve_queue(replica); /* here, because the next read may pause again */
     }
     disk_stall_turn(replica);
     has_more = shards_turn(replica) || has_more;
@@ -433,7 +434,6 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     if (!replica_is_paused(replica)) {
         has_more = keyspace_do_housekeeping(replica->keyspace) || has_more;
         has_more = cold_limit_turn(replica) || has_more;
-        loads_serve_queue(replica);
     }
     has_more = calls_turn(replica) || indexes_have_work(replica) || has_more;
     shards_flush(replica);

@@ -69,16 +69,15 @@ static bool open_reserve(struct server *server, struct server_data *data)
     return is_open;
 }
 
-/* Returns when it is worth opening a store again. Each try logs errors and may read the whole log.
- * Some tries are made anyway, because the free space does not show a quota. */
+/* Waits until the free space grows, because each try to open a store logs errors and may read the
+ * whole log. The wait ends after 10 s anyway, because the free space does not reflect quotas. */
 static void await_space(struct server *server)
 {
     enum { POLL_US = 20 * 1000, PAUSE_MS_MIN = 500, PAUSE_MS_MAX = 10 * 1000 };
     const char *directory = server->config->data;
     const uint64_t begun_us = loop_monotonic_us();
     const uint64_t free_bytes = disk_reserve_room(NULL, directory).free_bytes;
-    logger_log(LOGGER_WARNING, "this node waits for free disk space in %s, and then starts",
-               directory);
+    logger_log(LOGGER_WARNING, "waiting for free disk space in %s before starting", directory);
     server->starting.lacks_space = true;
     while (elapsed_ms(begun_us) < PAUSE_MS_MIN ||
            (elapsed_ms(begun_us) < PAUSE_MS_MAX &&

@@ -112,7 +112,7 @@ def store_batch(node: Node, size: int, batch: int) -> None:
 
 
 def read_batches(node: Node, size: int, batches: int) -> int:
-    """Reads them with eight clients, and returns the most memory that those have seen in use."""
+    """Reads the batches with eight clients, and returns the highest used_memory that they have seen."""
     def read(first: int) -> int:
         most = 0
         with node.client() as client:
@@ -157,7 +157,8 @@ def test_reads_of_large_values_wait_until_small_ones_are_dropped(new_cluster):
 
 @pytest.mark.parametrize("write, read, reply", [
     (["SET", "v" * MB], ["GETRANGE", 5, 6], b"vv"),
-    (["HSET", *(word for i in range(100) for word in (i, "v" * 10_000))], ["HSTRLEN", 5], 10_000)], ids=["string", "hash"])
+    pytest.param(["HSET", *(word for i in range(100) for word in (i, "v" * 10_000))], ["HSTRLEN", 5], 10_000,
+                 marks=pytest.mark.long)], ids=["string", "hash"])
 def test_queued_reads_do_not_fill_the_memory_during_a_long_script(new_cluster, write, read, reply):
     cluster = new_cluster(1, ["--maxmemory=32mb"])
     node, tag = cluster.running(), cluster.key_in(0)

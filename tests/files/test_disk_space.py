@@ -313,7 +313,7 @@ def test_a_node_that_lacks_the_space_to_start_waits_for_it(build, is_new):
             os.link(disk.path / "raft.db-wal", disk.path / "second-name")
         disk.take_all()
         node.start()
-        node.wait_for_log("waits for free disk space")
+        node.wait_for_log("waiting for free disk space")
         assert node.open("/livez").status == 200
         (disk.path / "filler").unlink()
         node.wait_ready()

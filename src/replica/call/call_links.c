@@ -157,6 +157,14 @@ static void give_up(struct replica *replica, struct open_call *open)
     note_answered(replica, open);
 }
 
+/* Unlike calls_is_shard_down, this lets this node's own shard hold a short election too. */
+static bool has_failed(struct replica *replica, const struct call_link *link)
+{
+    return calls_is_shard_stalled(replica, link->shard) ||
+           (!calls_can_reach(replica, link->shard) && link->is_down &&
+            replica->now_ms - link->up_ms >= PATIENCE_MS);
+}
+
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms)
 {
@@ -166,7 +174,7 @@ void calls_send(struct replica *replica, struct open_call *open, const struct ca
     /* A shard can fail while many transactions queue for a lock elsewhere. Each of them would then
      * hold that lock in turn, until its own call to the failed shard times out. */
     const bool may_hold_locks = open->is_lock || open->is_decision || call->kind == CALL_STEP;
-    if (may_hold_locks && open->sendings == 0 && calls_is_shard_down(replica, open->to->shard)) {
+    if (may_hold_locks && open->sendings == 0 && has_failed(replica, open->to)) {
         give_up(replica, open);
     }
 }
@@ -273,6 +281,11 @@ void calls_close(struct open_call *open)
         close_call(open->probe);
     }
     close_call(open);
+}
+
+bool calls_have_answers(const struct replica *replica)
+{
+    return !list_is_empty(&replica->calls->answered);
 }
 
 void *calls_take_answered(struct replica *replica, uint64_t *excused_ms)

@@ -110,7 +110,8 @@ bool calls_is_shard_gone(const struct replica *replica, const struct open_call *
  * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. Each report that the
  * shard is still running the call moves the deadline to request-timeout from then. Time on a busy
  * link does not count, nor does time in which a lock waits for a transaction on a busy link.
- * A LOCK, a STEP or a decision ends at once with CALL_UNSENT if calls_is_shard_down. */
+ * A LOCK, a STEP or a decision ends at once with CALL_UNSENT if its shard is known to have failed.
+ */
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms);
 
@@ -153,6 +154,8 @@ void calls_send_unheard(struct replica *replica, uint32_t shard, const struct ca
  * that were opened without an owner are left out, and calls_answer has to be asked for them.
  * excused_ms gets the time that busy links have cost the call. */
 void *calls_take_answered(struct replica *replica, uint64_t *excused_ms);
+/* Whether calls_take_answered would return an owner. */
+bool calls_have_answers(const struct replica *replica);
 
 /* ---- This shard's part in transactions ---- */
 

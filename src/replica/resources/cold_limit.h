@@ -78,7 +78,7 @@ bool cold_limit_turn(struct replica *replica);
 bool cold_limit_holds_loads(const struct replica *replica);
 
 /* Whether the queued loads of reads must wait, because the values have used up their memory while
- * a command is paused. No value is dropped until that command continues, and no read runs. */
+ * a command is paused. Until that command continues, no value is dropped and no read runs. */
 bool cold_limit_holds_reads(const struct replica *replica);
 
 /* Whether memory could hold the pinned data plus all values with parts. */

@@ -136,7 +136,7 @@ void loads_serve_queue(struct replica *replica)
     }
     while (!list_is_empty(queue) && can_start(replica, LOAD_FOR_READ)) {
         struct load *load = LIST_MEMBER(queue->next, struct load, link);
-        /* The paused command may have ordered values ahead, and can_queue has limited those. */
+        /* Read-ahead still starts, because the paused command may need it. */
         if (holds_reads && load->rank != LOAD_AHEAD) {
             return;
         }

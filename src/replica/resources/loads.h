@@ -98,8 +98,8 @@ static inline void load_wait_cancel(struct load_wait *wait)
     }
 }
 
-/* Starts the queued loads that have room. Call it in each turn in which no command is paused,
- * because a pause can leave loads in the queue and none in flight (cold_limit_holds_reads). */
+/* Starts the queued loads that fit within the limits. Call it after each pause of a command, which
+ * can leave loads in the queue and none in flight (cold_limit_holds_reads). */
 void loads_serve_queue(struct replica *replica);
 
 /* Returns the later of since_ms and the disk's last progress. A read's timeout counts from then. */
