@@ -1,4 +1,4 @@
-/* call_link.h -- private: an origin's link to one shard, for call_links.c and call_send.c. */
+/* call_link.h -- private: an origin's link to one shard, shared by the files that use it. */
 #ifndef QUORUM_REPLICA_CALL_CALL_LINK_H
 #define QUORUM_REPLICA_CALL_CALL_LINK_H
 
@@ -110,6 +110,17 @@ static inline bool call_link_is_own(const struct replica *replica, const struct 
 {
     return link->shard == replica->shards->state.number;
 }
+
+/* The link to a shard. The first use creates it. */
+struct call_link *call_link_of(struct replica *replica, uint32_t shard);
+
+/* ---- call_reach.c ---- */
+
+/* A shard counts as down once its link has been down for this long. */
+enum { CALL_PATIENCE_MS = 600 };
+
+/* As calls_is_shard_down, but a short election in this node's own shard does not count. */
+bool call_reach_has_failed(struct replica *replica, const struct call_link *link);
 
 /* ---- call_send.c ---- */
 

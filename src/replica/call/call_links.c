@@ -4,9 +4,8 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "replica/resources/disk_stall.h"
 
-enum { WANTED_MS = 1000, PATIENCE_MS = 600, ASK_ALL_MS = 300, INCARNATION_SPREAD = 1 << 20 };
+enum { ASK_ALL_MS = 300, INCARNATION_SPREAD = 1 << 20 };
 enum { SPARES_MAX = 128, SPARE_BYTES_MAX = 512 };
 
 static uint64_t window_size(const struct window *window)
@@ -19,7 +18,7 @@ static struct open_call **window_at(const struct window *window, uint64_t positi
     return (struct open_call **)(void *)(window->calls.bytes + window->calls.head) + position;
 }
 
-static struct call_link *link_of(struct replica *replica, uint32_t shard)
+struct call_link *call_link_of(struct replica *replica, uint32_t shard)
 {
     struct calls *calls = replica->calls;
     if (calls->links[shard] == NULL) {
@@ -57,7 +56,7 @@ static void retarget(struct call_link *link, uint32_t target)
 
 struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_read, void *owner)
 {
-    struct call_link *link = link_of(replica, shard);
+    struct call_link *link = call_link_of(replica, shard);
     /* Otherwise the first call to the successor of a removed shard would be given up. */
     if (is_idle(link) && link->target != call_map_target(replica, shard)) {
         retarget(link, call_map_target(replica, shard));
@@ -157,14 +156,6 @@ static void give_up(struct replica *replica, struct open_call *open)
     note_answered(replica, open);
 }
 
-/* Unlike calls_is_shard_down, this lets this node's own shard hold a short election too. */
-static bool has_failed(struct replica *replica, const struct call_link *link)
-{
-    return calls_is_shard_stalled(replica, link->shard) ||
-           (!calls_can_reach(replica, link->shard) && link->is_down &&
-            replica->now_ms - link->up_ms >= PATIENCE_MS);
-}
-
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms)
 {
@@ -174,7 +165,7 @@ void calls_send(struct replica *replica, struct open_call *open, const struct ca
     /* A shard can fail while many transactions queue for a lock elsewhere. Each of them would then
      * hold that lock in turn, until its own call to the failed shard times out. */
     const bool may_hold_locks = open->is_lock || open->is_decision || call->kind == CALL_STEP;
-    if (may_hold_locks && open->sendings == 0 && has_failed(replica, open->to)) {
+    if (may_hold_locks && open->sendings == 0 && call_reach_has_failed(replica, open->to)) {
         give_up(replica, open);
     }
 }
@@ -318,7 +309,7 @@ static void review(struct replica *replica, struct open_call *open)
         open->spared_ms = now_ms + min_u64(lag_ms, SHARD_LINK_SILENT_MS);
     }
     const bool is_hopeless = open->is_impatient && link->is_down &&
-                             now_ms - max_u64(open->queued_ms, link->up_ms) >= PATIENCE_MS &&
+                             now_ms - max_u64(open->queued_ms, link->up_ms) >= CALL_PATIENCE_MS &&
                              (open->is_lock || open->is_read || open->sendings == 0);
     if (is_hopeless || call_send_is_withheld(replica, open) ||
         now_ms >= max_u64(open->deadline_ms, open->spared_ms)) {
@@ -408,52 +399,6 @@ void call_links_turn(struct replica *replica)
             link->asked_ms = 0; /* no heartbeat follows, so silence would prove nothing */
         }
     }
-}
-
-bool calls_can_reach(struct replica *replica, uint32_t shard)
-{
-    struct call_link *link = link_of(replica, shard);
-    if (call_link_is_own(replica, link)) {
-        return call_serve_is_ready(replica);
-    }
-    link->wanted_ms = link->is_down ? replica->now_ms + WANTED_MS : link->wanted_ms;
-    return !link->is_down;
-}
-
-uint64_t calls_round_trip_ms(struct replica *replica, uint32_t shard)
-{
-    return link_of(replica, shard)->round_trip_ms;
-}
-
-bool calls_is_shard_stalled(const struct replica *replica, uint32_t shard)
-{
-    return (shard == replica->shards->state.number && disk_stall_effect(replica) != STALL_NONE) ||
-           shards_obstacle(replica, shard) == OBSTACLE_DISK_HANGS;
-}
-
-bool calls_has_heard_of_stall(struct replica *replica, uint32_t shard)
-{
-    const struct call_link *link = link_of(replica, shard);
-    return link->node.is_stalled && replica->now_ms - link->heard_ms <= SHARD_SILENT_MS_MAX;
-}
-
-bool calls_is_shard_down(struct replica *replica, uint32_t shard)
-{
-    const struct call_link *link = link_of(replica, shard);
-    if (calls_is_shard_stalled(replica, shard)) {
-        return true;
-    }
-    return !calls_can_reach(replica, shard) &&
-           (call_link_is_own(replica, link) || replica->now_ms - link->up_ms >= PATIENCE_MS);
-}
-
-bool call_links_probe(struct replica *replica, uint32_t shard)
-{
-    if (call_map_target(replica, shard) == 0) {
-        return false;
-    }
-    link_of(replica, shard)->wanted_ms = replica->now_ms + WANTED_MS;
-    return calls_can_reach(replica, shard);
 }
 
 /* ---- Answers ---- */
@@ -555,7 +500,8 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
 static void note_outdated(struct replica *replica, struct call_link *link, uint64_t incarnation)
 {
     struct calls *calls = replica->calls;
-    calls->renew_ms = calls_is_renewing(replica) ? calls->renew_ms : replica->now_ms + PATIENCE_MS;
+    calls->renew_ms =
+        calls_is_renewing(replica) ? calls->renew_ms : replica->now_ms + CALL_PATIENCE_MS;
     calls->earlier_incarnation = max_u64(calls->earlier_incarnation, incarnation);
     link->knows_incarnation = false;
     visit_awaited(replica, link, give_up);

@@ -132,7 +132,7 @@ static bool are_locks_delayed(struct replica *replica)
     return oldest != NULL && call_serve_is_awaited(replica, &oldest->name) &&
            (find_caller(replica->calls, &oldest->name.origin)->is_delayed ||
             call_serve_is_lagging(replica, &oldest->name.origin)) &&
-           call_links_probe(replica, ((const struct lock *)oldest)->call.shard);
+           call_reach_probe(replica, ((const struct lock *)oldest)->call.shard);
 }
 
 /* A LOCK that its origin gives up still gets its dry run, so new tries would only lengthen a

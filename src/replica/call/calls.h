@@ -4,6 +4,7 @@
  * them answers. The shard's log applies it at most once.
  *
  *     call_links.c      the origin's open calls, their answers and their deadlines
+ *     call_reach.c      whether a shard can serve the calls of this origin
  *     call_send.c       when the origin sends them, and to which node
  *     call_serve.c      a node of the called shard proposes them, and sends the answers
  *     call_read.c       it answers reads, and granted locks, from its state

@@ -142,10 +142,13 @@ void call_map_correct(struct replica *replica, const struct call_answer *answer)
 
 /* The address of the message is "" if this node has answered. */
 void call_links_receive(struct replica *replica, const struct shard_message *message);
-/* As calls_can_reach, but an idle link sends heartbeats for a while, to find out. */
-bool call_links_probe(struct replica *replica, uint32_t shard);
 void call_links_turn(struct replica *replica);
 void call_links_destroy(struct replica *replica);
+
+/* ---- call_reach.c ---- */
+
+/* As calls_can_reach, but an idle link sends heartbeats for a while, to find out. */
+bool call_reach_probe(struct replica *replica, uint32_t shard);
 
 /* ---- call_serve.c ---- */
 
