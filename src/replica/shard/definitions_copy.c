@@ -247,6 +247,11 @@ static void spread(struct replica *replica, uint32_t shard, const struct shard_s
         (status->definitions >= sent->version && status->definitions_level >= sent->level)) {
         *sent = (struct definitions_sent){.from = need.from};
     }
+    /* A client waits for a newer version, and the shard may have recovered during the backoff. */
+    if (version > sent->version && sent->attempts > EAGER_ATTEMPTS) {
+        sent->due_ms -= SHARD_RETRY_MS - SHARD_RESEND_MS;
+        sent->attempts = 0;
+    }
     uint64_t lag_ms = shard_lag_ms(replica, shard, NULL);
     if (replica->now_ms >= sent->due_ms + lag_ms) {
         size_t size = begin_copy(replica, shard, need);

@@ -538,3 +538,16 @@ UNIT_TEST(shard_definitions, a_shard_that_was_down_catches_up_in_one_entry)
     CU_ASSERT(has_script(1, kept) && !has_script(1, flushed));
     shard_lab_close();
 }
+
+/* After four seconds without an answer, shard 0 repeats a copy only every two seconds. */
+UNIT_TEST(shard_definitions, a_new_change_does_not_wait_for_the_backoff_of_an_earlier_one)
+{
+    open_shards(2, 1);
+    shard_lab_lose_steps(1u << STEP_DEFINITIONS);
+    shard_lab_expect(0, "ACL SETUSER first", "-UNKNOWN");
+    shard_lab_run(1200);
+    shard_lab_lose_steps(0);
+    EXPECT_TEXT(lab_client_ask(shard_lab_client(0), "ACL SETUSER second", 500), OK);
+    CU_ASSERT_PTR_NOT_NULL(find_user(1, "first"));
+    shard_lab_close();
+}
