@@ -284,6 +284,13 @@ static void after_locks(struct joint *joint)
             return;
         }
     }
+    for (uint32_t i = 0; i <= joint->shares_count; i++) {
+        const uint32_t shard = i == joint->shares_count ? joint->home : joint->shares[i].shard;
+        if (calls_has_shard_failed(replica, shard)) {
+            fail(joint, &(struct call_answer){.outcome = CALL_UNSENT}, shard);
+            return;
+        }
+    }
     if (!call_origin_equals(&origin, &joint->origin) ||
         calls_is_shard_gone(replica, joint->decision)) { /* the locks name others */
         fail(joint, &(struct call_answer){.outcome = CALL_ABORTED}, joint->home);

@@ -420,7 +420,7 @@ bool forward_turn(struct executor *executor)
     forward_window_turn(executor, start_run);
     joint_merge_runs(executor);
     run_kill_turn(executor);
-    return !list_is_empty(&forwarder->ready) || calls_have_answers(executor->replica);
+    return !list_is_empty(&forwarder->ready);
 }
 
 void forward_give_up(struct executor *executor)

@@ -298,6 +298,13 @@ static bool may_decide(const struct run *run)
 /* False: the run has ended instead. */
 static bool keeps_locks(struct run *run, const struct share *failed)
 {
+    for (uint32_t i = 0; failed == NULL && i < run->shares_count; i++) {
+        if (calls_has_shard_failed(run->replica, run->shares[i]->shard)) {
+            run_unlock_all(run);
+            fail(run, &(struct call_answer){.outcome = CALL_UNSENT}, run->shares[i]->shard);
+            return false;
+        }
+    }
     if (failed == NULL && may_decide(run)) {
         return true;
     }

@@ -114,13 +114,8 @@ static inline bool call_link_is_own(const struct replica *replica, const struct 
 /* The link to a shard. The first use creates it. */
 struct call_link *call_link_of(struct replica *replica, uint32_t shard);
 
-/* ---- call_reach.c ---- */
-
 /* A shard counts as down once its link has been down for this long. */
 enum { CALL_PATIENCE_MS = 600 };
-
-/* As calls_is_shard_down, but a short election in this node's own shard does not count. */
-bool call_reach_has_failed(struct replica *replica, const struct call_link *link);
 
 /* ---- call_send.c ---- */
 

@@ -130,44 +130,12 @@ static void queue_call(struct replica *replica, struct open_call *open, const st
     call_send_queue(replica, open, call);
 }
 
-static void note_answered(struct replica *replica, struct open_call *open)
-{
-    open->is_awaited = false;
-    open->is_answered = true;
-    open->excused_ms =
-        min_u64(open->excused_ms + open->to->lag_ms, replica->now_ms - open->queued_ms);
-    call_send_complete(replica, open);
-    if (open->is_unheard) {
-        open->to->is_probing &= !open->is_read;
-        calls_close(open);
-    } else if (open->owner != NULL) {
-        list_push_back(&replica->calls->answered, &open->link);
-        replica->calls->has_news = true;
-    } else if (open->is_read) {
-        replica_signal(replica, SIGNAL_SHARD_REPLY);
-        replica->calls->has_news = true;
-    }
-}
-
-static void give_up(struct replica *replica, struct open_call *open)
-{
-    enum call_outcome outcome = open->sendings == 0 ? CALL_UNSENT : CALL_UNKNOWN;
-    open->answer = (struct call_answer){.outcome = open->is_lost ? CALL_LOST : outcome};
-    note_answered(replica, open);
-}
-
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms)
 {
     queue_call(replica, open, call, deadline_ms);
     open->to->must_send = true;
     replica->has_new_requests = true;
-    /* A shard can fail while many transactions queue for a lock elsewhere. Each of them would then
-     * hold that lock in turn, until its own call to the failed shard times out. */
-    const bool may_hold_locks = open->is_lock || open->is_decision || call->kind == CALL_STEP;
-    if (may_hold_locks && open->sendings == 0 && call_reach_has_failed(replica, open->to)) {
-        give_up(replica, open);
-    }
 }
 
 void calls_resume(struct replica *replica, struct open_call *open)
@@ -274,11 +242,6 @@ void calls_close(struct open_call *open)
     close_call(open);
 }
 
-bool calls_have_answers(const struct replica *replica)
-{
-    return !list_is_empty(&replica->calls->answered);
-}
-
 void *calls_take_answered(struct replica *replica, uint64_t *excused_ms)
 {
     struct list *link = list_pop_front(&replica->calls->answered);
@@ -288,6 +251,32 @@ void *calls_take_answered(struct replica *replica, uint64_t *excused_ms)
     const struct open_call *open = LIST_MEMBER(link, struct open_call, link);
     *excused_ms = open->excused_ms;
     return open->owner;
+}
+
+static void note_answered(struct replica *replica, struct open_call *open)
+{
+    open->is_awaited = false;
+    open->is_answered = true;
+    open->excused_ms =
+        min_u64(open->excused_ms + open->to->lag_ms, replica->now_ms - open->queued_ms);
+    call_send_complete(replica, open);
+    if (open->is_unheard) {
+        open->to->is_probing &= !open->is_read;
+        calls_close(open);
+    } else if (open->owner != NULL) {
+        list_push_back(&replica->calls->answered, &open->link);
+        replica->calls->has_news = true;
+    } else if (open->is_read) {
+        replica_signal(replica, SIGNAL_SHARD_REPLY);
+        replica->calls->has_news = true;
+    }
+}
+
+static void give_up(struct replica *replica, struct open_call *open)
+{
+    enum call_outcome outcome = open->sendings == 0 ? CALL_UNSENT : CALL_UNKNOWN;
+    open->answer = (struct call_answer){.outcome = open->is_lost ? CALL_LOST : outcome};
+    note_answered(replica, open);
 }
 
 /* Time that a call spends on a busy link does not count towards its deadline. */

@@ -51,9 +51,10 @@ bool call_reach_probe(struct replica *replica, uint32_t shard)
     return calls_can_reach(replica, shard);
 }
 
-bool call_reach_has_failed(struct replica *replica, const struct call_link *link)
+bool calls_has_shard_failed(struct replica *replica, uint32_t shard)
 {
-    return calls_is_shard_stalled(replica, link->shard) ||
-           (!calls_can_reach(replica, link->shard) && link->is_down &&
+    const struct call_link *link = call_link_of(replica, shard);
+    return calls_is_shard_stalled(replica, shard) ||
+           (!calls_can_reach(replica, shard) && link->is_down &&
             replica->now_ms - link->up_ms >= CALL_PATIENCE_MS);
 }

@@ -78,6 +78,12 @@ bool calls_has_heard_of_stall(struct replica *replica, uint32_t shard);
 /* Whether it is stalled, or has been unreachable for a second. Shorter silences are common under
  * overload. */
 bool calls_is_shard_down(struct replica *replica, uint32_t shard);
+/* The same, but a short election in this node's own shard does not count.
+ *
+ * A transaction checks this for all its shards whenever it gets a lock, and gives up if one has
+ * failed. Otherwise each transaction in a queue would hold that lock in turn while it waits for the
+ * failed shard, and a decision would keep its record until that shard recovers. */
+bool calls_has_shard_failed(struct replica *replica, uint32_t shard);
 
 /* The index of an entry that a shard is known to have committed; 0: none is known. */
 uint64_t calls_known_index(const struct replica *replica, uint32_t shard);
@@ -110,9 +116,7 @@ bool calls_is_shard_gone(const struct replica *replica, const struct open_call *
 /* Sends it, once. Its number and catalog are filled in, and it is copied. Unless an answer comes
  * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. Each report that the
  * shard is still running the call moves the deadline to request-timeout from then. Time on a busy
- * link does not count, nor does time in which a lock waits for a transaction on a busy link.
- * A LOCK, a STEP or a decision ends at once with CALL_UNSENT if its shard is known to have failed.
- */
+ * link does not count, nor does time in which a lock waits for a transaction on a busy link. */
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms);
 
@@ -155,8 +159,6 @@ void calls_send_unheard(struct replica *replica, uint32_t shard, const struct ca
  * that were opened without an owner are left out, and calls_answer has to be asked for them.
  * excused_ms gets the time that busy links have cost the call. */
 void *calls_take_answered(struct replica *replica, uint64_t *excused_ms);
-/* Whether calls_take_answered would return an owner. */
-bool calls_have_answers(const struct replica *replica);
 
 /* ---- This shard's part in transactions ---- */
 

@@ -163,3 +163,29 @@ UNIT_TEST(forward_stall, a_queue_of_locks_ends_soon_after_their_next_shard_has_f
         forward_lab_close();
     }
 }
+
+/* The lock on shard 2 is granted before its disk hangs, and that on shard 1 only after the hang is
+ * known. A decision would keep its record until shard 2 recovers, and its outcome would be unknown.
+ */
+UNIT_TEST(forward_stall, a_transaction_does_not_commit_after_a_locked_shard_has_failed)
+{
+    for (int is_exclusive = 0; is_exclusive <= 1; is_exclusive++) {
+        forward_lab_open(1);
+        struct lab_client *client =
+            is_exclusive ? forward_lab_exclusive_client(0) : shard_lab_client(0);
+        struct lab_node *sick = shard_lab_leader(2);
+        sick->replica->options.request_timeout_ms = 200;
+        forward_lab_expect(client, "MSET b 0 c 0 a 0", "+OK");
+        forward_lab_expect_idle();
+        shard_lab_leader(1)->disk.stalls_until_ms = sick->lab->now_ms + 900;
+        lab_client_say(client, "MSET b 1 c 1 a 1");
+        forward_lab_run_to_lock(2);
+        shard_lab_run(20);
+        sick->disk.stalls_until_ms = sick->lab->now_ms + HANG_MS;
+        lab_client_say(shard_lab_client(2), "INCR {a}other");
+        EXPECT_TEXT(lab_client_hear(client, 2 * TIMEOUT_MS), "-CLUSTERDOWN shard 2...");
+        shard_lab_run(HANG_MS);
+        forward_lab_expect(client, "MGET b c a", "*3 $1 0 $1 0 $1 0");
+        forward_lab_close();
+    }
+}
