@@ -22,9 +22,9 @@
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/eviction.h"
+#include "replica/resources/log_debt.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/shard/definitions.h"
-#include "replica/snapshot/snapshot.h"
 #include "replica/write/backlog.h"
 #include "replica/write/value_gate.h"
 #include "script/script.h"
@@ -296,9 +296,8 @@ void call_serve_put_progress(struct replica *replica, const struct running_call 
  * round of a transaction can wait for a snapshot. A timeout would only repeat all those rounds. */
 static void report_saving(struct replica *replica, struct caller *caller)
 {
-    if (!cold_limit_holds_apply(replica) || replica->save->has_failed ||
-        replica->applied_index >= replica->commit_index ||
-        replica->stall->snapshot.waited_ms >= replica->options.request_timeout_ms / 2) {
+    if (!cold_limit_holds_apply(replica) || !log_debt_is_save_advancing(replica) ||
+        replica->applied_index >= replica->commit_index) {
         return;
     }
     for (const struct call_record *record = NULL;

@@ -45,6 +45,26 @@ UNIT_TEST(forward_saving, a_committed_script_gets_its_reply_although_a_snapshot_
     shard_lab_close();
 }
 
+/* The other members commit, but this follower's snapshot waits for its own Raft log. */
+UNIT_TEST(forward_saving, a_script_gets_its_reply_although_a_snapshot_waits_for_a_hung_log)
+{
+    forward_lab_open(3);
+    struct lab_node *node = &shard_lab.labs[1]->nodes[(shard_lab_leader(1)->number + 1) % 3];
+    node->replica->options.memory.value_bytes_max = 1000;
+    shard_lab_expect(0, "SETRANGE c 99999 x", ":100000");
+    shard_lab_run(1000);
+    struct lab_client client;
+    lab_client_open(&client, node, NULL);
+    CU_ASSERT(unit_begins(lab_client_ask(&client, SCRIPT, 1000), ":100001"));
+    shard_lab_run(1000);
+    node->disk.stalls_until_ms = node->lab->now_ms + 60000;
+    const uint64_t limit_ms = 3 * (uint64_t)node->replica->options.request_timeout_ms;
+    EXPECT_TEXT(lab_client_ask(&client, SCRIPT, limit_ms), ":100002\r\n");
+    lab_client_close(&client);
+    lab_client_deinit(&client);
+    shard_lab_close();
+}
+
 UNIT_TEST(forward_saving, a_script_times_out_if_the_read_of_a_value_hangs)
 {
     open_with_cold_value()->state.delay_ms_max = UINT32_MAX;
