@@ -25,14 +25,13 @@ static bool can_decide(struct replica *replica, uint32_t shard)
 {
     const struct catalog_shard *listed = &shards_catalog(replica)->shards[shard];
     return listed->exists && (shard == SHARD_FIRST || slot_set_count(&listed->slots) > 0) &&
-           !calls_is_shard_down(replica, shard);
+           !calls_is_shard_down(replica, shard) && !calls_has_heard_of_stall(replica, shard);
 }
 
 static bool may_be_home(struct executor *executor, uint32_t shard)
 {
     struct replica *replica = executor->replica;
     if (!can_decide(replica, shard) || !shard_identity_is_at_level_5(replica, shard) ||
-        calls_has_heard_of_stall(replica, shard) ||
         executor_now_ms(executor) < executor->forwarder->shunned_ms[shard]) {
         return false;
     }

@@ -4,6 +4,7 @@
 #include "client/executor_internal.h"
 #include "client/scripting/remote_scripts.h"
 #include "lib/unit.h"
+#include "replica/call/calls_internal.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
@@ -134,6 +135,25 @@ UNIT_TEST(forward_hung_home, a_shard_whose_last_answer_reported_a_stall_is_not_c
     CU_ASSERT_FALSE(calls_is_shard_down(shard_lab_leader(1)->replica, 0));
     lab_client_say(shard_lab_client(1), "MSET a 1 c 1");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(1), 100), "+OK\r\n");
+    shard_lab_close();
+}
+
+/* A write normally adopts the home of a shared lock that it meets. */
+UNIT_TEST(forward_hung_home, a_shard_whose_last_answer_reported_a_stall_is_not_adopted)
+{
+    forward_lab_open(1);
+    const struct locks *locks = &shard_lab_leader(2)->replica->calls->locks;
+    hang(LEADER, HANG_MS);
+    lab_client_say(shard_lab_client(2), "MSET a 1 c 1");
+    shard_lab_run(TIMEOUT_MS - 1000);
+    shard_lab.filter = is_no_status;
+    shard_lab_run(1500);
+    (void)shard_lab_ask(1, "GET {b}other");
+    lab_client_say(shard_lab_client(1), "MSET a 2 c 2");
+    for (uint32_t ms = 0; ms < 500 && locks->shared_counts[0] == 1; ms++) {
+        shard_lab_run(1);
+    }
+    CU_ASSERT_EQUAL(locks->shared_counts[0], 1);
     shard_lab_close();
 }
 
