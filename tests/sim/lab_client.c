@@ -242,6 +242,10 @@ void lab_clients_serve(struct lab_node *node)
         if (client->node == node && (awaits_row || replica_is_paused(node->replica))) {
             client->loaded_ms = max_u64(client->loaded_ms, client->session->cold.since_ms);
         }
+        const struct forwarding *forwarding = client->session->forwarding;
+        if (forwarding->tries.restarts > 0) {
+            client->restarted_ms = forwarding->progress_ms;
+        }
         if (blocked_is_parked(client->session)) {
             client->blocked_ms = node->lab->now_ms;
         }

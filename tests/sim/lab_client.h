@@ -33,10 +33,11 @@ struct lab_client {
     struct lab_client_hooks hooks;
     void *context; /* the test's own */
     bool is_plain; /* for lab_client_reopen: it uses the plain port, and knows nothing of shards */
-    bool has_forwarded;  /* some command was being forwarded when its newest one was taken */
-    bool has_second_run; /* that was not so, but the command has met a lock and become a call */
-    uint64_t blocked_ms; /* the last time that it was waiting for an element */
-    uint64_t loaded_ms;  /* by its node: when the disk restarted the timeout of a read */
+    bool has_forwarded;    /* some command was being forwarded when its newest one was taken */
+    bool has_second_run;   /* that was not so, but the command has met a lock and become a call */
+    uint64_t blocked_ms;   /* the last time that it was waiting for an element */
+    uint64_t loaded_ms;    /* by its node: when the disk restarted the timeout of a read */
+    uint64_t restarted_ms; /* by its node's clock: when its script's timeout last restarted */
 };
 
 /* Connects to a node that is up. hooks may be NULL. The lab closes what is left at its end. */

@@ -141,6 +141,9 @@ uint64_t sim_route_late_ms(const struct sim *sim, const struct lab_client *clien
         lab_excuse_delay(EXCUSE_BACKLOG, late_ms,
                          min_u64(minus_u64(node->replica->batches.backlog_ms, since_ms),
                                  lab_by_clock_of(node, minus_u64(node->applied_ms, taken_ms))));
+    /* The timeout of a script restarts when it finds further keys (docs/sharding.md). */
+    late_ms = lab_excuse_delay(EXCUSE_RESTARTED_SCRIPT, late_ms,
+                               min_u64(minus_u64(client->restarted_ms, since_ms), 2 * timeout_ms));
     /* The timeout of a read restarts when the disk begins or ends a load (docs/memory.md). */
     return lab_excuse_delay(EXCUSE_COLD_VALUE, late_ms,
                             min_u64(minus_u64(client->loaded_ms, since_ms), timeout_ms));
