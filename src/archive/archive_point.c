@@ -413,14 +413,34 @@ static bool follows_current(const struct archive_points *points, const struct ar
 }
 
 /* Moves next to the manifest's first point that can follow the current one. False: it has none. */
-static bool skip_past(const struct archive_points *points, struct open_manifest *manifest)
+static bool skip_past(struct archive_points *points, struct open_manifest *manifest)
 {
-    while (!follows_current(points, &manifest->next)) {
+    const struct archive_point *next = &manifest->next;
+    while (!follows_current(points, next)) {
+        if (archive_point_falls_behind(next, &points->current,
+                                       points->cursor.tree.archive->kept_set) &&
+            next->previous <= max_u64(points->current.number, points->unusable_to)) {
+            points->unusable_to = max_u64(points->unusable_to, next->number);
+        }
         if (bytes_left(&manifest->reader) == 0 || !decode(&manifest->reader, &manifest->next)) {
             return false;
         }
     }
     return true;
+}
+
+/* A second archiver may publish points of a set that has just expired. Those are not missing, so
+ * the point after them ends a gap instead. */
+static void take_point(struct archive_points *points, const struct archive_point *point)
+{
+    const uint64_t number = points->current.number;
+    const int64_t time_ms = points->current.time_ms;
+    points->current = *point;
+    if (point->previous > number && point->previous <= points->unusable_to) {
+        points->current.previous = number;
+        points->current.gap_ms = time_ms;
+        points->current.is_lost = true;
+    }
 }
 
 bool archive_points_next(struct archive_points *points)
@@ -436,7 +456,7 @@ bool archive_points_next(struct archive_points *points)
         }
         /* A manifest that is not open yet may have any later key. */
         if (best != NULL && (uint64_t)best->time_ms <= points->object.key) {
-            points->current = *best;
+            take_point(points, best);
             points->has_failed = false;
             return true;
         }

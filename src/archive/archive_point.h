@@ -126,6 +126,7 @@ struct archive_points {
     uint32_t count;
     uint32_t capacity;
     struct archive_point current;
+    uint64_t unusable_to; /* the last of the skipped points that need an expired set */
     bool has_failed;
 };
 
