@@ -429,14 +429,14 @@ static bool skip_past(struct archive_points *points, struct open_manifest *manif
     return true;
 }
 
-/* A second archiver may publish points of a set that has just expired. Those are not missing, so
- * the point after them ends a gap instead. */
+/* A second archiver may publish points of a set that has just expired. They are skipped and not
+ * missing, so the next point reports a gap instead of damage. */
 static void take_point(struct archive_points *points, const struct archive_point *point)
 {
     const uint64_t number = points->current.number;
     const int64_t time_ms = points->current.time_ms;
     points->current = *point;
-    if (point->previous > number && point->previous <= points->unusable_to) {
+    if (point->previous > number && point->previous == points->unusable_to) {
         points->current.previous = number;
         points->current.gap_ms = time_ms;
         points->current.is_lost = true;

@@ -126,7 +126,8 @@ struct archive_points {
     uint32_t count;
     uint32_t capacity;
     struct archive_point current;
-    uint64_t unusable_to; /* the last of the skipped points that need an expired set */
+    /* The highest number in an unbroken series of skipped points that need an expired set. */
+    uint64_t unusable_to;
     bool has_failed;
 };
 

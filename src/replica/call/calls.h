@@ -78,7 +78,7 @@ bool calls_has_heard_of_stall(struct replica *replica, uint32_t shard);
 /* Whether it is stalled, or has been unreachable for a second. Shorter silences are common under
  * overload. */
 bool calls_is_shard_down(struct replica *replica, uint32_t shard);
-/* The same, but a short election in this node's own shard does not count.
+/* As calls_is_shard_down, but a short election in this node's own shard does not count.
  *
  * A transaction checks this for all its shards whenever it gets a lock, and gives up if one has
  * failed. Otherwise each transaction in a queue would hold that lock in turn while it waits for the

@@ -214,22 +214,22 @@ UNIT_TEST(archive_retention, a_point_of_an_earlier_set_keeps_that_set_and_no_old
     }
 }
 
-/* A second archiver has published point 11, whose set has expired. Point 12 does not exist. */
+/* A second archiver has published point 12, whose set has expired. 11 and 13 are really missing. */
 UNIT_TEST(archive_retention, late_points_of_an_expired_set_are_a_gap_and_no_damage)
 {
-    for (uint64_t previous = 11; previous <= 12; previous++) {
+    for (uint64_t previous = 11; previous <= 13; previous++) {
         struct archive_object oldest;
         struct archive_point before;
         struct archive_point after;
         begin();
         put_set(10, 6);
-        put_point(11, 10, 11, 1);
-        put_point(13, previous, 15, 10);
+        put_point(12, 10, 11, 1);
+        put_point(14, previous, 15, 10);
         CU_ASSERT(archive_set_find_oldest(&archive, &oldest));
         CU_ASSERT(archive_points_find(&archive, 12, &before, &after));
         CU_ASSERT_EQUAL(before.number, 10);
-        CU_ASSERT_EQUAL(after.previous, previous == 11 ? 10 : 12);
-        CU_ASSERT_EQUAL(after.is_lost, previous == 11);
+        CU_ASSERT_EQUAL(after.previous, previous == 12 ? 10 : previous);
+        CU_ASSERT_EQUAL(after.is_lost, previous == 12);
         end();
     }
 }
