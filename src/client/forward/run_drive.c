@@ -295,26 +295,34 @@ static bool may_decide(const struct run *run)
            !calls_is_shard_gone(run->replica, run->decision);
 }
 
+static void unlock_and_fail(struct run *run, struct call_answer answer, uint32_t shard)
+{
+    run_unlock_all(run);
+    fail(run, &answer, shard);
+}
+
 /* False: the run has ended instead. */
 static bool keeps_locks(struct run *run, const struct share *failed)
 {
-    for (uint32_t i = 0; failed == NULL && i < run->shares_count; i++) {
+    if (failed != NULL) {
+        const bool was_queued = run->queues && run->phase == PHASE_LOCK;
+        unlock_and_fail(run,
+                        run_as_refusal(run->replica, failed->answer, failed->shard, was_queued),
+                        failed->shard);
+        return false;
+    }
+    for (uint32_t i = 0; i < run->shares_count; i++) {
         if (calls_has_shard_failed(run->replica, run->shares[i]->shard)) {
-            run_unlock_all(run);
-            fail(run, &(struct call_answer){.outcome = CALL_UNSENT}, run->shares[i]->shard);
+            unlock_and_fail(run, (struct call_answer){.outcome = CALL_UNSENT},
+                            run->shares[i]->shard);
             return false;
         }
     }
-    if (failed == NULL && may_decide(run)) {
-        return true;
+    if (!may_decide(run)) {
+        unlock_and_fail(run, (struct call_answer){.outcome = CALL_ABORTED}, run->shares[0]->shard);
+        return false;
     }
-    const struct call_answer answer =
-        failed == NULL ? (struct call_answer){.outcome = CALL_ABORTED}
-                       : run_as_refusal(run->replica, failed->answer, failed->shard,
-                                        run->queues && run->phase == PHASE_LOCK);
-    run_unlock_all(run);
-    fail(run, &answer, failed == NULL ? run->shares[0]->shard : failed->shard);
-    return false;
+    return true;
 }
 
 /* A decision that times out has an unknown outcome. Its deadline is therefore extended towards a

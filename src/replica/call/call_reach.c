@@ -32,14 +32,19 @@ bool calls_has_heard_of_stall(struct replica *replica, uint32_t shard)
     return link->node.is_stalled && replica->now_ms - link->heard_ms <= SHARD_SILENT_MS_MAX;
 }
 
-bool calls_is_shard_down(struct replica *replica, uint32_t shard)
+bool calls_has_shard_failed(struct replica *replica, uint32_t shard)
 {
     const struct call_link *link = call_link_of(replica, shard);
-    if (calls_is_shard_stalled(replica, shard)) {
-        return true;
-    }
-    return !calls_can_reach(replica, shard) &&
-           (call_link_is_own(replica, link) || replica->now_ms - link->up_ms >= CALL_PATIENCE_MS);
+    return calls_is_shard_stalled(replica, shard) ||
+           (!calls_can_reach(replica, shard) && link->is_down &&
+            replica->now_ms - link->up_ms >= CALL_PATIENCE_MS);
+}
+
+bool calls_is_shard_down(struct replica *replica, uint32_t shard)
+{
+    return calls_has_shard_failed(replica, shard) ||
+           (call_link_is_own(replica, call_link_of(replica, shard)) &&
+            !call_serve_is_ready(replica));
 }
 
 bool call_reach_probe(struct replica *replica, uint32_t shard)
@@ -49,12 +54,4 @@ bool call_reach_probe(struct replica *replica, uint32_t shard)
     }
     call_link_of(replica, shard)->wanted_ms = replica->now_ms + WANTED_MS;
     return calls_can_reach(replica, shard);
-}
-
-bool calls_has_shard_failed(struct replica *replica, uint32_t shard)
-{
-    const struct call_link *link = call_link_of(replica, shard);
-    return calls_is_shard_stalled(replica, shard) ||
-           (!calls_can_reach(replica, shard) && link->is_down &&
-            replica->now_ms - link->up_ms >= CALL_PATIENCE_MS);
 }
