@@ -50,6 +50,9 @@ bool archive_point_falls_behind(const struct archive_point *point,
 
 const char *archive_point_gap_cause(const struct archive_point *point)
 {
+    if (point->follows_expired) {
+        return "a second archiver wrote these points for a snapshot that had already expired";
+    }
     return point->is_lost ? "a part of a log was lost before it was archived, or damaged later"
                           : "a shard was down, or had no snapshot in the archive yet, or the "
                             "clocks of the shards differed";
@@ -175,6 +178,7 @@ static bool decode(struct bytes_reader *reader, struct archive_point *out)
     out->clock_ms = out->time_ms = (int64_t)bytes_get_varint(reader);
     out->gap_ms = (int64_t)bytes_get_varint(reader);
     out->is_lost = bytes_get_varint(reader) != 0;
+    out->follows_expired = false;
     out->set = bytes_get_varint(reader);
     out->stepped_ms = has_marks ? (int64_t)bytes_get_varint(reader) : 0;
     out->count = shard_number_decode(reader, LIMIT_SHARDS + 1);
@@ -404,10 +408,8 @@ static bool comes_first(const struct archive_point *a, const struct archive_poin
 static bool follows_current(const struct archive_points *points, const struct archive_point *point)
 {
     const struct archive_point *current = &points->current;
-    const struct archive *archive = points->cursor.tree.archive;
-    const int64_t kept_from_ms = archive->kept_from_ms;
+    const int64_t kept_from_ms = points->cursor.tree.archive->kept_from_ms;
     return point->time_ms > current->time_ms &&
-           !archive_point_falls_behind(point, current, archive->kept_set) &&
            (point->number > current->number ||
             (current->time_ms < kept_from_ms && point->time_ms >= kept_from_ms));
 }
@@ -416,17 +418,17 @@ static bool follows_current(const struct archive_points *points, const struct ar
 static bool skip_past(struct archive_points *points, struct open_manifest *manifest)
 {
     const struct archive_point *next = &manifest->next;
-    while (!follows_current(points, next)) {
-        if (archive_point_falls_behind(next, &points->current,
-                                       points->cursor.tree.archive->kept_set) &&
-            next->previous <= max_u64(points->current.number, points->unusable_to)) {
-            points->unusable_to = max_u64(points->unusable_to, next->number);
+    const uint64_t kept_set = points->cursor.tree.archive->kept_set;
+    do {
+        if (archive_point_falls_behind(next, &points->current, kept_set)) {
+            if (next->previous <= max_u64(points->current.number, points->unusable_to)) {
+                points->unusable_to = max_u64(points->unusable_to, next->number);
+            }
+        } else if (follows_current(points, next)) {
+            return true;
         }
-        if (bytes_left(&manifest->reader) == 0 || !decode(&manifest->reader, &manifest->next)) {
-            return false;
-        }
-    }
-    return true;
+    } while (bytes_left(&manifest->reader) > 0 && decode(&manifest->reader, &manifest->next));
+    return false;
 }
 
 /* A second archiver may publish points of a set that has just expired. They are skipped and not
@@ -439,7 +441,7 @@ static void take_point(struct archive_points *points, const struct archive_point
     if (point->previous > number && point->previous == points->unusable_to) {
         points->current.previous = number;
         points->current.gap_ms = time_ms;
-        points->current.is_lost = true;
+        points->current.is_lost = points->current.follows_expired = true;
     }
 }
 

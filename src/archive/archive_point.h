@@ -70,6 +70,7 @@ struct archive_point {
     struct archive_part parts[LIMIT_SHARDS]; /* by ascending shard */
     int64_t clock_ms; /* its time; not stored, so a point that is read has its key here */
     int64_t skew_ms; /* between the clocks of its shards, as the archiver measured it; not stored */
+    bool follows_expired; /* its gap consists of skipped points of an expired set; not stored */
 };
 
 /* Whether its numbers, times, shards and indexes are in order. Writing a point asserts this, and

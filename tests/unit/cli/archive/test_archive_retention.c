@@ -230,6 +230,7 @@ UNIT_TEST(archive_retention, late_points_of_an_expired_set_are_a_gap_and_no_dama
         CU_ASSERT_EQUAL(before.number, 10);
         CU_ASSERT_EQUAL(after.previous, previous == 12 ? 10 : previous);
         CU_ASSERT_EQUAL(after.is_lost, previous == 12);
+        CU_ASSERT_EQUAL(strstr(archive_point_gap_cause(&after), "expired") != NULL, previous == 12);
         end();
     }
 }
