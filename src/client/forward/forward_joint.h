@@ -61,6 +61,8 @@ struct joint {
 
 /* ---- joint_choice.c ---- */
 
+/* Whether a shard can be the home of a shared lock now. */
+bool joint_can_decide(struct replica *replica, uint32_t shard);
 /* Whether a planned run is to be started by joint_add_run. */
 bool joint_takes(const struct run *run);
 /* Starts it, or keeps it for joint_merge_runs. */

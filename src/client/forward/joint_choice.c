@@ -21,7 +21,7 @@ enum {
 /* ---- The home ---- */
 
 /* Shard 0 is never removed. Any other one stops being a home with its last slot. */
-static bool can_decide(struct replica *replica, uint32_t shard)
+bool joint_can_decide(struct replica *replica, uint32_t shard)
 {
     const struct catalog_shard *listed = &shards_catalog(replica)->shards[shard];
     return listed->exists && (shard == SHARD_FIRST || slot_set_count(&listed->slots) > 0) &&
@@ -31,7 +31,7 @@ static bool can_decide(struct replica *replica, uint32_t shard)
 static bool may_be_home(struct executor *executor, uint32_t shard)
 {
     struct replica *replica = executor->replica;
-    if (!can_decide(replica, shard) || !shard_identity_is_at_level_5(replica, shard) ||
+    if (!joint_can_decide(replica, shard) || !shard_identity_is_at_level_5(replica, shard) ||
         executor_now_ms(executor) < executor->forwarder->shunned_ms[shard]) {
         return false;
     }
@@ -80,7 +80,7 @@ static uint32_t home_of(const struct run *run, uint32_t chosen)
     if (run->needs_own_home) {
         return run->shares[0]->shard;
     }
-    if (tries->has_home && can_decide(run->replica, tries->home)) {
+    if (tries->has_home && joint_can_decide(run->replica, tries->home)) {
         return tries->home;
     }
     return chosen == SHARD_NONE ? run->shares[0]->shard : chosen;

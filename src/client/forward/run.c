@@ -216,7 +216,8 @@ bool run_has_met_young_lock(const struct run *run)
 
 bool run_can_use(const struct run *run, uint32_t shard)
 {
-    if (run_is_logged(run) && calls_is_shard_stalled(run->replica, shard)) {
+    const bool needs_log = run_is_logged(run) || run->form == RUN_LOCKED; /* locks are logged too */
+    if (needs_log && calls_is_shard_stalled(run->replica, shard)) {
         return false;
     }
     return (run->items_count > 1 ? !calls_is_shard_down(run->replica, shard)

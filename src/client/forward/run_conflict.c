@@ -1,6 +1,7 @@
 /* run_conflict.c -- how the next try avoids the lock or the change that a run has met. */
 #include "client/forward/forward_internal.h"
 
+#include "client/forward/forward_joint.h"
 #include "client/forward/run_pop.h"
 
 enum {
@@ -30,7 +31,7 @@ static bool has_tried_long(const struct run *run)
 static bool adopt_home(const struct run *run, struct forward_tries *tries)
 {
     tries->has_home = run->reported.met.home < LIMIT_SHARDS &&
-                      !calls_is_shard_down(run->replica, run->reported.met.home);
+                      joint_can_decide(run->replica, run->reported.met.home);
     tries->home = run->reported.met.home;
     return tries->has_home;
 }

@@ -107,14 +107,20 @@ static bool is_no_status(struct lab_node *from, struct lab_node *to, struct slic
            !shard_message_decode(bytes, &message) || message.type != SHARD_MESSAGE_STATUS;
 }
 
-UNIT_TEST(forward_hung_home, a_node_that_misses_the_report_of_the_stall_leaves_no_lock)
+/* Shard 0 hangs under a write from shard 2, and its report of that does not reach shard 1. */
+static void hang_unreported(const char *write)
 {
-    forward_lab_open(1);
     hang(LEADER, HANG_MS);
-    lab_client_say(shard_lab_client(2), "INCR b");
+    lab_client_say(shard_lab_client(2), write);
     shard_lab_run(TIMEOUT_MS - 1000);
     shard_lab.filter = is_no_status;
     shard_lab_run(1500);
+}
+
+UNIT_TEST(forward_hung_home, a_node_that_misses_the_report_of_the_stall_leaves_no_lock)
+{
+    forward_lab_open(1);
+    hang_unreported("INCR b");
     forward_lab_expect(shard_lab_client(1), "MSET a 1 c 1", "+OK");
     shard_lab_run(HANG_MS);
     forward_lab_close();
@@ -124,11 +130,7 @@ UNIT_TEST(forward_hung_home, a_node_that_misses_the_report_of_the_stall_leaves_n
 UNIT_TEST(forward_hung_home, a_shard_whose_last_answer_reported_a_stall_is_not_chosen)
 {
     forward_lab_open(1);
-    hang(LEADER, HANG_MS);
-    lab_client_say(shard_lab_client(2), "INCR b");
-    shard_lab_run(TIMEOUT_MS - 1000);
-    shard_lab.filter = is_no_status;
-    shard_lab_run(1500);
+    hang_unreported("INCR b");
     (void)shard_lab_ask(1, "GET {b}other");
     lab_shards_cut(shard_lab.labs[0], shard_lab.labs[1], true);
     shard_lab_run(PACE_MS);
@@ -143,17 +145,15 @@ UNIT_TEST(forward_hung_home, a_shard_whose_last_answer_reported_a_stall_is_not_a
 {
     forward_lab_open(1);
     const struct locks *locks = &shard_lab_leader(2)->replica->calls->locks;
-    hang(LEADER, HANG_MS);
-    lab_client_say(shard_lab_client(2), "MSET a 1 c 1");
-    shard_lab_run(TIMEOUT_MS - 1000);
-    shard_lab.filter = is_no_status;
-    shard_lab_run(1500);
+    hang_unreported("MSET a 1 c 1");
     (void)shard_lab_ask(1, "GET {b}other");
     lab_client_say(shard_lab_client(1), "MSET a 2 c 2");
     for (uint32_t ms = 0; ms < 500 && locks->shared_counts[0] == 1; ms++) {
         shard_lab_run(1);
     }
     CU_ASSERT_EQUAL(locks->shared_counts[0], 1);
+    const struct forward_tries *tries = &shard_lab_client(1)->session->forwarding->tries;
+    CU_ASSERT(tries->must_queue && !tries->has_home); /* it has stopped trying to join the lock */
     shard_lab_close();
 }
 

@@ -189,3 +189,18 @@ UNIT_TEST(forward_stall, a_transaction_does_not_commit_after_a_locked_shard_has_
         forward_lab_close();
     }
 }
+
+/* A transaction that walks keys takes exclusive locks, although it only reads. */
+UNIT_TEST(forward_stall, a_read_takes_no_lock_while_one_of_its_shards_is_known_to_hang)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(1);
+    struct lab_node *sick = shard_lab_leader(2);
+    sick->disk.stalls_until_ms = sick->lab->now_ms + HANG_MS;
+    shard_lab_expect(1, "INCR a", "-UNKNOWN");
+    const uint64_t locks = forward_lab_figures().locks;
+    expect_soon(client, "MULTI;GET b;GET a;KEYS {b}*;EXEC", "...-CLUSTERDOWN shard 2...");
+    CU_ASSERT_EQUAL(forward_lab_figures().locks, locks);
+    shard_lab_run(HANG_MS);
+    forward_lab_close();
+}
