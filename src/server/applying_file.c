@@ -17,21 +17,30 @@ _Static_assert(sizeof(struct applying_page) <= FILE_BYTES, "the page fits into t
 
 static struct applying_page *mapped;
 
-/* Until the event loop takes over these signals, they end the process in the middle of the replay.
- * That is an operator's stop, and not the fault of the running command. */
 static void on_stop(int number)
 {
-    mapped->offset = 0;
+    enum { SIGNAL_STATUS = 128 }; /* as a shell reports a signal */
+    if (mapped != NULL) {
+        mapped->offset = 0;
+    }
     (void)raise(number);
+    _exit(SIGNAL_STATUS + number); /* The kernel drops that signal for a container's process 1. */
 }
 
 static void excuse_signal(int number)
 {
     struct sigaction action;
     if (sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_DFL) {
-        action = (struct sigaction){.sa_handler = on_stop, .sa_flags = (int)SA_RESETHAND};
+        action =
+            (struct sigaction){.sa_handler = on_stop, .sa_flags = (int)SA_RESETHAND | SA_NODEFER};
         (void)sigaction(number, &action, NULL);
     }
+}
+
+void applying_file_handle_stops(void)
+{
+    excuse_signal(SIGTERM);
+    excuse_signal(SIGINT);
 }
 
 /* Returns 0 or an error number. The blocks are allocated first, because a store into a hole of a
@@ -65,7 +74,5 @@ struct applying_page *applying_file_map(const char *directory, bool is_new_log)
                    path, strerror(error));
         return NULL;
     }
-    excuse_signal(SIGTERM);
-    excuse_signal(SIGINT);
     return mapped;
 }

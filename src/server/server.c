@@ -347,6 +347,7 @@ int server_run(struct config *config, int argc, char *const *argv)
 {
     struct server server = {.config = config, .executable = argv[0], .lock = {-1}};
     (void)signal(SIGHUP, SIG_IGN); /* until the loop takes it */
+    applying_file_handle_stops();
     if (diagnostics_open(config->logfile, (enum logger_level)config->loglevel) != RESULT_OK) {
         return 1;
     }

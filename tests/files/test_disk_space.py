@@ -4,6 +4,7 @@ import itertools
 import os
 import random
 import re
+import signal
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -320,6 +321,24 @@ def test_a_node_that_lacks_the_space_to_start_waits_for_it(build, is_new):
         await_writes(cluster)
         if not is_new:
             assert_values(node, kind, keys, 0)
+
+
+@pytest.mark.one_topology(1, "each node waits for its own disk")
+def test_process_1_can_be_stopped_while_it_waits_for_space(build):
+    """The kernel drops the signals for which the first process of a container has no handler."""
+    cluster = Cluster(build, options=["--disk-reserve=0", "--disk-free-min=1mb"])
+    node = cluster.nodes[0]
+    disk = Disk(node, 100)
+    with cluster:
+        node.kill()
+        for file in disk.path.iterdir():
+            file.unlink()
+        disk.take_all()
+        node.wrapper = [*node.wrapper, "unshare", "--pid", "--fork", "--kill-child"]
+        node.start()
+        node.wait_for_log("waiting for free disk space")
+        os.kill(int(Path(f"/proc/{node.pid}/task/{node.pid}/children").read_text()), signal.SIGTERM)
+        eventually("the node has ended", lambda: not node.is_running())
 
 
 @pytest.mark.one_topology(1, "the shards do not matter to threads")

@@ -62,9 +62,10 @@ static bool admits(struct http_request *request, enum http_access access)
         return true;
     }
     if (request->server->loop->replica == NULL) {
-        http_reply_error(request, 503,
-                         "LOADING this node is still reading its data, or is waiting for its peers "
-                         "to bootstrap the cluster");
+        http_reply_error(
+            request, 503,
+            "LOADING this node is still reading its data, or is waiting for disk space "
+            "or for its peers to bootstrap the cluster");
         return false;
     }
     return http_check_protected_mode(request) &&

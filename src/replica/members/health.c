@@ -17,7 +17,8 @@
 typedef unsigned long long u64; /* what %llu takes */
 
 static const char LOADING[] =
-    "the node is still loading its data, or is waiting for its peers to bootstrap the cluster";
+    "the node is still loading its data, or is waiting for disk space or for its peers to "
+    "bootstrap the cluster";
 
 /* Returns where the reason goes: an empty one. */
 static char *add(struct health *health, const char *name)

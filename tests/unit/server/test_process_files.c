@@ -27,6 +27,7 @@ static int interrupt_command(int number, bool is_new_log)
     if (child == 0) {
         (void)signal(SIGTERM, SIG_DFL);
         (void)signal(SIGINT, SIG_IGN);
+        applying_file_handle_stops();
         applying_file_map(scene_path("."), is_new_log)->offset += 1;
         (void)raise(number);
         _exit(0);

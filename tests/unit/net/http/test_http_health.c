@@ -121,10 +121,10 @@ UNIT_TEST(http_health, a_node_that_reads_its_data_lives_and_is_not_ready)
     CU_ASSERT_PTR_NOT_NULL_FATAL(at);
     CU_ASSERT_PTR_NULL(strstr(at, "leader failed"));
     at = strstr(at, "\r\n\r\n[-]member failed: the node is still loading its data, or is waiting "
-                    "for its peers to bootstrap the cluster\n[-]applied ");
+                    "for disk space or for its peers to bootstrap the cluster\n[-]applied ");
     CU_ASSERT_PTR_NOT_NULL_FATAL(at);
     at = strstr(at, "{\"ok\":false,\"error\":\"LOADING this node is still reading its data, or "
-                    "is waiting for its peers to bootstrap the cluster\"}");
+                    "is waiting for disk space or for its peers to bootstrap the cluster\"}");
     CU_ASSERT_PTR_NOT_NULL_FATAL(at);
     CU_ASSERT_PTR_NOT_NULL(strstr(at + 1, "\"LOADING this node"));
     (void)close(client);
