@@ -8,6 +8,7 @@
 #include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
+#include "client/forward/run_state.h"
 #include "client/pubsub/change_feed.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
@@ -230,6 +231,21 @@ static void probe(struct lab_client *client)
     }
 }
 
+/* In the first tries of a script, each round that fetches further keys restarts its timeout. The
+ * script needs that time only if it then loses its locks. */
+static void note_rounds(struct lab_client *client)
+{
+    enum { EXCUSED_TRIES = 4 };
+    const struct forwarding *forwarding = client->session->forwarding;
+    if (forwarding->run != NULL && forwarding->run->phase == PHASE_STEP &&
+        forwarding->tries.count <= EXCUSED_TRIES) {
+        client->round_ms = lab_node_ms(client->node);
+    }
+    if (forwarding->tries.restarts > 0) {
+        client->restarted_ms = client->round_ms;
+    }
+}
+
 void lab_clients_serve(struct lab_node *node)
 {
     struct session *session;
@@ -242,10 +258,7 @@ void lab_clients_serve(struct lab_node *node)
         if (client->node == node && (awaits_row || replica_is_paused(node->replica))) {
             client->loaded_ms = max_u64(client->loaded_ms, client->session->cold.since_ms);
         }
-        const struct forwarding *forwarding = client->session->forwarding;
-        if (forwarding->tries.restarts > 0) {
-            client->restarted_ms = forwarding->progress_ms;
-        }
+        note_rounds(client);
         if (blocked_is_parked(client->session)) {
             client->blocked_ms = node->lab->now_ms;
         }

@@ -37,7 +37,8 @@ struct lab_client {
     bool has_second_run;   /* that was not so, but the command has met a lock and become a call */
     uint64_t blocked_ms;   /* the last time that it was waiting for an element */
     uint64_t loaded_ms;    /* by its node: when the disk restarted the timeout of a read */
-    uint64_t restarted_ms; /* by its node's clock: when its script's timeout last restarted */
+    uint64_t round_ms;     /* by its node's clock: when its script last fetched further keys */
+    uint64_t restarted_ms; /* round_ms, once that script has lost its locks */
 };
 
 /* Connects to a node that is up. hooks may be NULL. The lab closes what is left at its end. */

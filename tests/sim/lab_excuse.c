@@ -20,7 +20,7 @@ static const struct {
     [EXCUSE_BACKLOG] = {"late reply: costly writes before it were being applied", 10},
     [EXCUSE_COLD_VALUE] = {"late reply: a read waited for the disk, or for a command after that",
                            10},
-    [EXCUSE_RESTARTED_SCRIPT] = {"late reply: a script queued again for further keys", 10},
+    [EXCUSE_RESTARTED_SCRIPT] = {"late reply: a script lost its locks after a round", 10},
     [EXCUSE_DISTANT_SMALL_NODE] = {"late first commit: a small, distant voter was catching up", 10},
     [EXCUSE_SECOND_SHARD] = {"error: the command was taken before the second shard joined", 40},
     [EXCUSE_REMOVED_NODE] = {"error without a fault: the client's shard was removed", 10},
