@@ -51,7 +51,8 @@ bool archive_point_falls_behind(const struct archive_point *point,
 const char *archive_point_gap_cause(const struct archive_point *point)
 {
     if (point->follows_expired) {
-        return "a second archiver wrote these points for a snapshot that had already expired";
+        return "a second archiver wrote the points of that period, which need a snapshot that had "
+               "already expired";
     }
     return point->is_lost ? "a part of a log was lost before it was archived, or damaged later"
                           : "a shard was down, or had no snapshot in the archive yet, or the "

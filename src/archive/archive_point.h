@@ -61,7 +61,7 @@ struct archive_point {
     uint64_t previous; /* the number of the point that was published before it, or 0 */
     int64_t time_ms;   /* its key */
     int64_t gap_ms;    /* the times after this one and before time_ms have no point; 0: no gap */
-    bool is_lost;      /* that gap is due to log that was never archived, or is damaged */
+    bool is_lost;      /* that gap is due to log that is missing, damaged or expired */
     uint64_t set;      /* the oldest set among the snapshots of its parts */
     /* The key of the last point up to this one before which a shard's clock was set, or may have
      * been. */

@@ -23,8 +23,10 @@ static void on_stop(int number)
     if (mapped != NULL) {
         mapped->offset = 0;
     }
+    /* With SA_NODEFER, raise ends the process at once. It returns only in a container's process 1,
+     * for which the kernel drops signals that have no handler. */
     (void)raise(number);
-    _exit(SIGNAL_STATUS + number); /* The kernel drops that signal for a container's process 1. */
+    _exit(SIGNAL_STATUS + number);
 }
 
 static void excuse_signal(int number)

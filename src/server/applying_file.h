@@ -14,8 +14,8 @@
  * with a warning in the log, if that fails: the node then runs without quarantine. */
 struct applying_page *applying_file_map(const char *directory, bool is_new_log);
 
-/* Makes SIGTERM and SIGINT end the process at once, until the event loop takes them over. Such a
- * stop in the middle of the replay is an operator's, so the running command is not blamed. */
+/* Makes SIGTERM and SIGINT end the process at once while the event loop does not handle them. Such
+ * a stop comes from an operator, so a command that is being replayed is not blamed for it. */
 void applying_file_handle_stops(void);
 
 #endif
