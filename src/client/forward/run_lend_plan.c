@@ -8,9 +8,9 @@
 #include "replica/apply/run.h"
 
 enum {
-    /* After this many restarts, a command locks whole shards. It only ever adds shards, so its
-     * conflicts end. */
-    RESTARTS_MAX = 3,
+    /* The restarts after which a command locks whole shards, depending on how long it has tried. */
+    SLOW_RESTARTS_MAX = 3,
+    RESTARTS_MAX = 16,
     /* Each slot that a script lists makes it begin again. After this many, it locks all shards. */
     SLOTS_MAX = 16,
 };
@@ -190,10 +190,21 @@ static void share_demands(struct run *run)
     }
 }
 
+/* A script may find other keys in every try. With whole shards it only ever adds shards, so its
+ * conflicts end. Those locks hold up all other commands, and for long if their home fails, so a
+ * script avoids them while it has enough time left. */
+static bool needs_whole_shards(const struct run *run)
+{
+    const struct forward_tries *tries = run_tries(run);
+    const bool is_slow = replica_now_ms(run->replica) - tries->since_ms >=
+                         replica_options(run->replica)->request_timeout_ms / 4;
+    return tries->restarts >= (is_slow ? SLOW_RESTARTS_MAX : RESTARTS_MAX);
+}
+
 static void choose_form(struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
-    run->queues |= run->claims_all || forwarding->tries.restarts >= RESTARTS_MAX;
+    run->queues |= run->claims_all || needs_whole_shards(run);
     const bool needs_locks =
         run->queues || forwarding->tries.needs_locks || buf_size(&forwarding->slots) > 0;
     run->lent.is_poll = !needs_locks && !run->is_read && !run->is_pipeline && !run->has_number &&
@@ -235,7 +246,7 @@ void run_lend_widen(struct run *run)
                            (run->has_rounds && !tries->may_replace ? CALL_SPARES_MOVES : 0);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         run->shares[i]->command_flags |= run->lent.command_flags;
-        run->shares[i]->flags |= tries->restarts >= RESTARTS_MAX ? CALL_CLAIMS_ALL : 0;
+        run->shares[i]->flags |= needs_whole_shards(run) ? CALL_CLAIMS_ALL : 0;
     }
     if (!run_group_find_host(run)) {
         choose_form(run);

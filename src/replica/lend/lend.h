@@ -23,10 +23,10 @@
  * Pushes and pops of single elements of a long list need no round for the first few, and XCLAIM and
  * XAUTOCLAIM need one. SCAN reads ahead. A key that KEYS or SCAN has returned takes about 100 bytes
  * to delete, 250 to read and 1 KB to change otherwise, and deleting it needs no round. After eight
- * rounds, all passes together may take command-max-steps. A script that meets other locks three
- * times locks its shards whole. While one of its shards is out of memory, a script runs as it would
- * on a full server. Expiry times stay as they are unless the shards' clocks provably differ by more
- * than 100 ms; a key then keeps its remaining lifetime.
+ * rounds, all passes together may take command-max-steps. A script that keeps meeting
+ * conflicts locks its shards whole. While one of its shards is out of memory, a script runs as it
+ * would on a full server. Expiry times stay as they are unless the shards' clocks provably differ
+ * by more than 100 ms; a key then keeps its remaining lifetime.
  *
  * JSON.MSET copies no document above 8 KB, because each shard tries its part first. Only if several
  * parts fail are the documents copied, to find the first error.

@@ -243,3 +243,40 @@ UNIT_TEST(forward_escapes, only_a_transaction_that_runs_leaves_its_script_in_the
     forward_lab_expect(client, by_digest, ":1");
     forward_lab_close();
 }
+
+/* Each script finds six hot keys one by one, and can meet another script's lock at each of them. */
+UNIT_TEST(forward_escapes, short_conflicts_over_undeclared_keys_lock_no_whole_shard)
+{
+    enum { CLIENTS = 18, LAPS = 10, KEYS = 9 };
+    static struct lab_client clients[CLIENTS];
+    char command[256];
+    forward_lab_open(1);
+    for (uint32_t i = 0; i < KEYS; i++) {
+        (void)snprintf(command, sizeof(command), "SET p%u k%u", i, i);
+        shard_lab_expect(0, command, "+OK");
+    }
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_open(&clients[i], shard_lab_leader(i % 3), NULL);
+    }
+    for (uint32_t lap = 0; lap < LAPS; lap++) {
+        for (uint32_t i = 0; i < CLIENTS; i++) {
+            (void)snprintf(command, sizeof(command),
+                           "EVAL for\ti=1,3\tdo\tredis.call('INCR',redis.call('GET','p'..ARGV[i]))"
+                           "end\treturn(1) 0 %u %u %u",
+                           i / 2, (i * 2 + lap) % KEYS, (i * 5 + lap * 2) % KEYS);
+            lab_client_say(&clients[i], command);
+            shard_lab_run(lap);
+        }
+        for (uint32_t i = 0; i < CLIENTS; i++) {
+            CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[i], 5000), ":1\r\n");
+        }
+    }
+    for (uint32_t site = 0; site < 3; site++) {
+        CU_ASSERT(figures_of(site)->script_restarts > 0);
+        CU_ASSERT_EQUAL(figures_of(site)->shard_locks, 0);
+    }
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_deinit(&clients[i]);
+    }
+    forward_lab_close();
+}
