@@ -403,10 +403,11 @@ def check_permanent_errors(page):
     """These errors are not retried, and a refused payment moves no money."""
     with pytest.raises(redis.AuthenticationError):
         page.call("EVAL_RO", "return redis.error_reply('NOAUTH injected')", 0)
-    balances = {"balance:whole": "10", "balance:fraction": "10.5", "balance:full": str(2**63 - 2)}
+    balances = {"balance:whole": "10", "balance:fraction": "10.5", "balance:full": str(2**63 - 2),
+                "balance:large": str(2**53)}
     page.call("MSET", *itertools.chain(*balances.items()))
     for number, payment in enumerate((("whole", "fraction", 1), ("fraction", "whole", 1), ("whole", "new", 1.5),
-                                      ("new", "whole", -1), ("whole", "full", 5))):
+                                      ("new", "whole", -1), ("whole", "full", 5), ("large", "whole", 2**53 + 1))):
         with pytest.raises((redis.ResponseError, ValueError)):
             page.pay(f"invalid-{number}", *payment)
         assert page.call("MGET", *balances) == list(balances.values())
