@@ -309,6 +309,19 @@ static void excuse_waiting(const struct replica *runner)
     }
 }
 
+static void note_working_nodes(void)
+{
+    for (uint32_t i = 0; i < run.world.labs.count; i++) {
+        struct lab *lab = &run.world.sites[i].sim.lab;
+        for (struct lab_node *node = lab->nodes; node < lab->nodes + lab->nodes_count; node++) {
+            if (node->replica != NULL && holds_commands(node->replica)) {
+                node->working_ms = sim->lab.now_ms;
+                excuse_waiting(node->replica);
+            }
+        }
+    }
+}
+
 /* A run is too short for a node to learn that its pops compete with those of other nodes. */
 static void report_rival_pops(struct replica *replica)
 {
@@ -330,15 +343,15 @@ static void count_pop_locks(const struct lab_node *leader, uint64_t ms)
 
 static void run_sites(uint64_t ms)
 {
-    lab_run_for(&sim->lab, ms);
+    /* One check after a long step could miss a lock queue that has moved for most of that step. */
+    for (uint64_t done_ms = 0; done_ms < ms; done_ms += STEP_MS) {
+        lab_run_for(&sim->lab, min_u64(ms - done_ms, STEP_MS));
+        note_working_nodes();
+    }
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         struct sim_site *site = &run.world.sites[i];
         for (uint32_t n = 0; n < site->sim.lab.nodes_count; n++) {
             struct lab_node *node = &site->sim.lab.nodes[n];
-            if (node->replica != NULL && holds_commands(node->replica)) {
-                node->working_ms = sim->lab.now_ms;
-                excuse_waiting(node->replica);
-            }
             if (node->replica != NULL && run.world.has_rival_pops) {
                 report_rival_pops(node->replica);
             }
