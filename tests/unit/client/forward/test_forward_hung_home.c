@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/scripting/remote_scripts.h"
 #include "lib/unit.h"
 #include "replica/call/calls_internal.h"
