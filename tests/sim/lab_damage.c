@@ -143,6 +143,17 @@ bool lab_lacks_what_it_knows_of(const struct lab_node *node)
     return !reaches(&node->disk, lost->term, lost->index);
 }
 
+bool lab_has_voter_to_demote(const struct lab_node *node)
+{
+    const struct raft *raft = node->replica->raft;
+    for (uint32_t i = 0; raft->role == RAFT_LEADER && i < raft->peers_count; i++) {
+        if (raft->peers[i].has_lost) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool lab_knows_of_loss(const struct lab_node *node)
 {
     return node->replica != NULL && node->replica->raft->lost.index > 0;

@@ -213,7 +213,7 @@ bool sim_chaos_is_whole(struct sim *sim)
     uint32_t voters = 0;
     for (uint32_t i = 0; i < sim->lab.nodes_count; i++) {
         struct replica_status status;
-        if (!lab_is_live(&sim->lab.nodes[i])) {
+        if (!lab_is_live(&sim->lab.nodes[i]) || lab_has_voter_to_demote(&sim->lab.nodes[i])) {
             return false;
         }
         replica_get_status(sim->lab.nodes[i].replica, &status);
