@@ -273,6 +273,13 @@ static bool all_follow_marks(const struct replica *replica)
     return shard_identity_heard_at_level_5(replica);
 }
 
+bool shard_marks_refuse(const struct replica *replica, const struct shard_message *message)
+{
+    const bool lacks_mark = message->sent_ms == 0; /* Version 0.3.0 sends neither field. */
+    return message->type == SHARD_MESSAGE_CALLS && lacks_mark && replica->highest_mark > 0 &&
+           all_follow_marks(replica);
+}
+
 static bool append(struct replica *replica, uint64_t number)
 {
     struct shard_marks *marks = &replica->shards->marks;

@@ -38,6 +38,7 @@
 #include "wire/shard/shard_summary.h"
 
 struct replica;
+struct shard_message;
 
 struct shard_marks {
     uint64_t applied;
@@ -76,6 +77,11 @@ void shard_marks_request(struct replica *replica, bool is_for_set);
 
 /* Whether this node leads, and may have changes that no applied mark follows. */
 bool shard_marks_are_pending(const struct replica *replica);
+
+/* Whether a message has to be dropped, because it has calls from version 0.3.0 while points can
+ * form. Such a node passes on no marks, so a point could have a part of its transaction. It is in a
+ * shard that has been removed, or in an empty one that has not reported its level yet. */
+bool shard_marks_refuse(const struct replica *replica, const struct shard_message *message);
 
 void shard_marks_load(struct replica *replica);
 void shard_marks_apply(struct replica *replica, const struct shard_step *step);

@@ -297,3 +297,27 @@ UNIT_TEST(forward_membership, the_first_call_to_the_successor_of_a_removed_shard
     calls_close(open);
     shard_lab_close();
 }
+
+/* Version 0.3.0 passes on no marks. A restorable point could therefore contain the share of such a
+ * transaction, but not its decision. */
+UNIT_TEST(forward_membership, a_removed_shard_of_0_3_0_commits_nothing_while_an_archive_exists)
+{
+    for (int has_archive = 0; has_archive <= 1; has_archive++) {
+        open_with_drained_shard();
+        for (uint32_t site = 0; has_archive && site < 3; site++) {
+            shard_lab_expect(site, "QUORUM BACKUP ARCHIVED 1 1 0 0 0", ":1");
+        }
+        struct lab_client *client = shard_lab_client(2);
+        shard_lab_run(3000);
+        forward_lab_lose_calls(2, ~0u);
+        (void)forward_lab_say(client, "MSET b 1 c 1");
+        remove_shard();
+        shard_lab.has_old_links = true;
+        forward_lab_heal();
+        shard_lab_run(2000);
+        shard_lab.has_old_links = false;
+        forward_lab_lose_calls(2, ~0u);
+        forward_lab_expect(shard_lab_client(0), "EXISTS b c", has_archive ? ":0" : ":2");
+        shard_lab_close();
+    }
+}
