@@ -154,7 +154,7 @@ struct server {
     struct cluster_options cluster_options; /* as this node went by them last */
     struct peer_node_info self_info;
     uint64_t self_id;
-    bool is_moved;           /* self_info has another address since server_moved_begin */
+    bool is_moved;           /* self_info and the log have to be compared again */
     bool is_address_settled; /* all members were heard, and none had the Redis address */
     char taken_address[LIMIT_ADDRESS_BYTES]; /* given by the options, but another member has it */
     struct raft_configuration bootstrap;

@@ -62,6 +62,9 @@ void server_moved_begin(struct server *server)
 {
     struct config_move move;
     struct raft_member member = {.id = server->self_id};
+    /* A node without a log learns its recorded addresses from the leader, and compares them then.
+     */
+    server->is_moved = server->founding.is_open;
     server_moved_find(server, &move);
     memcpy(member.raft_address, move.addresses.raft_address, LIMIT_ADDRESS_BYTES);
     memcpy(member.http_address, move.addresses.http_address, LIMIT_ADDRESS_BYTES);
@@ -181,7 +184,6 @@ void server_moved_tick(struct server *server)
     server_moved_announce(server);
     /* One after the other: whoever changes a port and changes it back means what it was. */
     if (server->is_moved && !replica_is_moving(server->loop.replica)) {
-        server->is_moved = false;
         server_moved_begin(server);
     }
     const struct raft_configuration *members = replica_configuration(server->loop.replica);

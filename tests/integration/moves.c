@@ -77,3 +77,21 @@ void test_moved_all_at_once(struct cluster *cluster)
     }
     cluster_check_agreement(cluster);
 }
+
+/* The others bootstrap without the last node, so it learns its recorded address only from them. */
+void test_moved_without_log(struct cluster *cluster)
+{
+    cluster_launch(cluster, 0);
+    cluster_launch(cluster, 1);
+    for (uint32_t i = 0; i < 2; i++) {
+        cluster_wait_answer(cluster, i);
+        cluster_wait_served(cluster, i);
+    }
+    cluster_kill(cluster, 0);
+    cluster_kill(cluster, 1);
+    cluster->nodes[2].raft_port = cluster_free_port();
+    write_list(cluster, true);
+    cluster_start(cluster);
+    wait_recorded(cluster, 0, 2);
+    cluster_check_agreement(cluster);
+}
