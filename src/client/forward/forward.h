@@ -98,6 +98,7 @@ struct forward_tries {
     bool may_replace;
     bool has_guessed_shard; /* it may not need one of the shards that its reach has */
     bool needs_certain_shards;
+    bool needs_whole_shards; /* It has restarted too often, so it locks each of its shards whole. */
     uint32_t restarts;
     uint32_t rereads;   /* of a read that has found further keys, and still takes no locks */
     uint32_t group_max; /* runs in its group, since a larger group has failed; 0: none has */

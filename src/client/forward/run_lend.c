@@ -49,6 +49,18 @@ static void exclude_heavy(struct run *host)
     }
 }
 
+/* A script may find other keys in every try. With whole shards it only ever adds shards, so its
+ * conflicts end. Those locks hold up all other commands, and for long if their home fails, so a
+ * script avoids them while it has enough time left. */
+static bool has_used_up_restarts(const struct run *run)
+{
+    enum { SLOW_RESTARTS_MAX = 3, RESTARTS_MAX = 16 };
+    const struct forward_tries *tries = run_tries(run);
+    const bool is_slow = replica_now_ms(run->replica) - tries->since_ms >=
+                         replica_options(run->replica)->request_timeout_ms / 4;
+    return tries->restarts >= (is_slow ? SLOW_RESTARTS_MAX : RESTARTS_MAX);
+}
+
 void run_lend_note_restart(struct run *run, enum call_outcome outcome)
 {
     struct forward_tries *tries = run_tries(run);
@@ -59,6 +71,7 @@ void run_lend_note_restart(struct run *run, enum call_outcome outcome)
     }
     run->session->executor->forwarder->figures.script_restarts++;
     tries->restarts++;
+    tries->needs_whole_shards |= has_used_up_restarts(run);
     tries->must_queue |= outcome == CALL_LOCKED;
 }
 

@@ -7,13 +7,8 @@
 #include "command/scripting/script_demands.h"
 #include "replica/apply/run.h"
 
-enum {
-    /* The restarts after which a command locks whole shards, depending on how long it has tried. */
-    SLOW_RESTARTS_MAX = 3,
-    RESTARTS_MAX = 16,
-    /* Each slot that a script lists makes it begin again. After this many, it locks all shards. */
-    SLOTS_MAX = 16,
-};
+/* Each slot that a script lists makes it begin again. After this many, it locks all shards. */
+enum { SLOTS_MAX = 16 };
 
 /* ---- What the command is known to need ---- */
 
@@ -190,21 +185,10 @@ static void share_demands(struct run *run)
     }
 }
 
-/* A script may find other keys in every try. With whole shards it only ever adds shards, so its
- * conflicts end. Those locks hold up all other commands, and for long if their home fails, so a
- * script avoids them while it has enough time left. */
-static bool needs_whole_shards(const struct run *run)
-{
-    const struct forward_tries *tries = run_tries(run);
-    const bool is_slow = replica_now_ms(run->replica) - tries->since_ms >=
-                         replica_options(run->replica)->request_timeout_ms / 4;
-    return tries->restarts >= (is_slow ? SLOW_RESTARTS_MAX : RESTARTS_MAX);
-}
-
 static void choose_form(struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
-    run->queues |= run->claims_all || needs_whole_shards(run);
+    run->queues |= run->claims_all || forwarding->tries.needs_whole_shards;
     const bool needs_locks =
         run->queues || forwarding->tries.needs_locks || buf_size(&forwarding->slots) > 0;
     run->lent.is_poll = !needs_locks && !run->is_read && !run->is_pipeline && !run->has_number &&
@@ -246,7 +230,7 @@ void run_lend_widen(struct run *run)
                            (run->has_rounds && !tries->may_replace ? CALL_SPARES_MOVES : 0);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         run->shares[i]->command_flags |= run->lent.command_flags;
-        run->shares[i]->flags |= needs_whole_shards(run) ? CALL_CLAIMS_ALL : 0;
+        run->shares[i]->flags |= tries->needs_whole_shards ? CALL_CLAIMS_ALL : 0;
     }
     if (!run_group_find_host(run)) {
         choose_form(run);

@@ -280,3 +280,23 @@ UNIT_TEST(forward_escapes, short_conflicts_over_undeclared_keys_lock_no_whole_sh
     }
     forward_lab_close();
 }
+
+/* Each slot that the script lists costs it a restart. */
+UNIT_TEST(forward_escapes, a_script_locks_whole_shards_after_few_restarts_only_if_they_are_slow)
+{
+    for (uint32_t is_slow = 0; is_slow <= 1; is_slow++) {
+        forward_lab_open(1);
+        const uint64_t timeout_ms =
+            replica_options(shard_lab_leader(0)->replica)->request_timeout_ms;
+        for (uint32_t site = 0; site < 3; site++) {
+            shard_lab_leader(site)->disk.delay_ms_min = is_slow * timeout_ms / 20;
+        }
+        struct lab_client *client = shard_lab_client(0);
+        lab_client_say(client, "EVAL for\ti=1,8\tdo\tredis.call('KEYS','{'..i..'}*')end"
+                               "\treturn(redis.call('INCR','a')) 2 a b");
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 10 * timeout_ms), ":1\r\n");
+        CU_ASSERT(figures_of(0)->script_restarts >= 3);
+        CU_ASSERT_EQUAL(figures_of(0)->shard_locks > 0, is_slow);
+        forward_lab_close();
+    }
+}

@@ -194,6 +194,7 @@ UNIT_TEST(forward_groups, a_guest_leaves_a_host_that_probes_a_stalled_shard)
     open_clients();
     lab_disk_stall(&shard_lab_leader(2)->disk, shard_lab_leader(2)->lab->now_ms, 2000);
     clients[0].session->forwarding->tries.restarts = 16;
+    clients[0].session->forwarding->tries.needs_whole_shards = true;
     say_all(CLIENTS, NULL);
     shard_lab_run(500);
     CU_ASSERT_EQUAL(clients[0].session->forwarding->run->phase, PHASE_PROBE);
