@@ -5,11 +5,13 @@ import json
 import ssl
 import subprocess
 import threading
+import time
 from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib.cluster import Client, Follower, eventually, fields, free_port
+from lib.cluster import PATIENCE_SECONDS, Client, Follower, eventually, fields, free_port
 
 CLUSTER = {"nodes": (1, 3, 1), "options": ["--request-timeout=30000"], "cluster_enabled": True}
 # Hash tags of slots that the three shards own.
@@ -23,7 +25,9 @@ class Feed:
 
     def next_change(self):
         """Its event and key."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
         while True:
+            assert time.monotonic() < deadline, "the feed has sent no change"
             kind, position, body = self.client.read()
             assert kind != b"gap", body
             self.position = position.decode()
@@ -49,7 +53,9 @@ def test_the_plain_port_is_no_cluster(cluster, shards):
         assert any(node.text("GET", tag).startswith("MOVED") for tag in TAGS) == (shards > 1)
 
 
-def test_the_plain_port_has_tls_as_the_main_ports_do(cluster):
+def test_the_plain_port_has_tls_as_the_main_ports_do(new_cluster):
+    """Other shards redirect to a closed port for a moment afterwards, so the cluster is not shared."""
+    cluster = new_cluster(**CLUSTER)
     node = cluster.running(2)
     key, certificate = (str(cluster.directory / name) for name in ("node.key", "node.crt"))
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
@@ -99,8 +105,7 @@ def test_the_feed_resumes_anywhere_while_slots_move(cluster):
 
     feed = Feed(cluster.running(0))
     heard = defaultdict(list)
-    writer = threading.Thread(target=write)
-    writer.start()
+    writer = ThreadPoolExecutor(1).submit(write)
     try:
         for target, node in zip((0, 1, 2, 1, 2), cluster.nodes):
             feed.client.close()
@@ -111,7 +116,7 @@ def test_the_feed_resumes_anywhere_while_slots_move(cluster):
                 heard[key[1]].append(key)
     finally:
         stop.set()
-        writer.join()
+        writer.result()
     while sum(map(len, heard.values())) < sum(map(len, written.values())):
         key = feed.next_change()[1]
         heard[key[1]].append(key)
