@@ -235,7 +235,7 @@ static void probe(struct lab_client *client)
  * script needs that time only if it then loses its locks. */
 static void note_rounds(struct lab_client *client)
 {
-    enum { EXCUSED_TRIES = 4 };
+    enum { EXCUSED_TRIES = 4 }; /* The oracle must not follow a change of the product's limit. */
     const struct forwarding *forwarding = client->session->forwarding;
     if (forwarding->run != NULL && forwarding->run->phase == PHASE_STEP &&
         forwarding->tries.count <= EXCUSED_TRIES) {

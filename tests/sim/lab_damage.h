@@ -45,9 +45,10 @@ bool lab_has_caught_up(const struct lab_node *node);
 /* Whether the node knows that its disk went back; and whether it still lacks what it then knows to
  * have acknowledged: it must not vote (O4, N10). */
 bool lab_knows_of_loss(const struct lab_node *node);
+bool lab_lacks_what_it_knows_of(const struct lab_node *node);
+
 /* Whether this node is a leader that does not count a voter that has lost entries. Such a
  * voter counts again only after its demotion and promotion, even if it has caught up before. */
 bool lab_has_voter_to_demote(const struct lab_node *node);
-bool lab_lacks_what_it_knows_of(const struct lab_node *node);
 
 #endif
