@@ -62,7 +62,7 @@ void server_moved_begin(struct server *server)
 {
     struct config_move move;
     struct raft_member member = {.id = server->self_id};
-    /* A node without a log learns its recorded addresses from the leader, and compares them then.
+    /* Without a log there are no recorded addresses yet, so the next tick compares again.
      */
     server->is_moved = server->founding.is_open;
     server_moved_find(server, &move);

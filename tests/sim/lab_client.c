@@ -235,7 +235,7 @@ static void probe(struct lab_client *client)
  * script needs that time only if it then loses its locks. */
 static void note_rounds(struct lab_client *client)
 {
-    enum { EXCUSED_TRIES = 4 }; /* The oracle must not follow a change of the product's limit. */
+    enum { EXCUSED_TRIES = 4 }; /* This copy lets the oracle notice a change in run_step.c. */
     const struct forwarding *forwarding = client->session->forwarding;
     if (forwarding->run != NULL && forwarding->run->phase == PHASE_STEP &&
         forwarding->tries.count <= EXCUSED_TRIES) {

@@ -49,9 +49,9 @@ static void exclude_heavy(struct run *host)
     }
 }
 
-/* A script may find other keys in every try. With whole shards it only ever adds shards, so its
- * conflicts end. Those locks hold up all other commands, and for long if their home fails, so a
- * script avoids them while it has enough time left. */
+/* A script may find other keys in every try. Locking whole shards ends those conflicts, but it
+ * blocks all other commands there, and for long if the locks' home fails. It is therefore the last
+ * resort, which a script takes sooner once a quarter of request-timeout has passed. */
 static bool has_used_up_restarts(const struct run *run)
 {
     enum { SLOW_RESTARTS_MAX = 3, RESTARTS_MAX = 16 };

@@ -275,7 +275,7 @@ static bool all_follow_marks(const struct replica *replica)
 
 bool shard_marks_refuse(const struct replica *replica, const struct shard_message *message)
 {
-    const bool lacks_mark = message->sent_ms == 0; /* Version 0.3.0 sends neither field. */
+    const bool lacks_mark = message->sent_ms == 0; /* 0.3.0 sends no time and no mark. */
     return message->type == SHARD_MESSAGE_CALLS && lacks_mark && replica->highest_mark > 0 &&
            all_follow_marks(replica);
 }

@@ -79,8 +79,8 @@ void shard_marks_request(struct replica *replica, bool is_for_set);
 bool shard_marks_are_pending(const struct replica *replica);
 
 /* Whether a message has to be dropped, because it has calls from version 0.3.0 while points can
- * form. Such a node passes on no marks, so a point could have a part of its transaction. It is in a
- * shard that has been removed, or in an empty one that has not reported its level yet. */
+ * form. That version passes on no marks, so a point could contain only a part of a transaction. The
+ * sender is in a removed shard, or in an empty one that has not reported its level yet. */
 bool shard_marks_refuse(const struct replica *replica, const struct shard_message *message);
 
 void shard_marks_load(struct replica *replica);
