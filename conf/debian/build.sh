@@ -64,4 +64,4 @@ lintian --fail-on error --tag-display-limit 0 "$package" || {
     exit 1
 }
 echo "$package is ready:"
-echo "    sudo apt install ./$package"
+echo "    sudo apt install $(realpath "$package")"
