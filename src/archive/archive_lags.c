@@ -299,6 +299,12 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
                                                   "the clock also showed these times in a gap"});
         }
     }
+    /* The log may show that the step has skipped these times. They are listed if the clock then
+     * went back by too little for a step. */
+    if (leg.step_ms > 0 && leg.is_one_log) {
+        append_range(lags, (struct lag_range){
+                               {leg.to_ms - leg.span_ms, leg.to_ms}, leg.number, SKIPPED_TIMES});
+    }
     for (uint32_t at = 0; leg.has_recorded_step && is_read && at < later->point.count; at++) {
         const struct archive_part *part = &later->point.parts[at];
         const struct archive_part *last = &lags->shards[part->group.number].last;

@@ -8,6 +8,8 @@
 
 #include "archive/archive_leg.h"
 
+#define SKIPPED_TIMES "the clock skipped these times"
+
 struct time_range {
     int64_t from_ms;
     int64_t to_ms; /* exclusive */
@@ -45,9 +47,9 @@ struct archive_lags {
 /* Call this for each pair of successive points, oldest first. For the newest, later is NULL. */
 void archive_lags_take(struct archive_lags *lags, const struct timed_point *point,
                        const struct timed_point *later);
-/* Call this after each pair. It adds the gaps that a wrong clock or a lost log has caused, and the
- * steps that the marks hide, because they cancel out or because shard 0 had no slots. Damage is no
- * failure. */
+/* Call this after each pair. It adds the gaps that a wrong clock or a lost log has caused, the
+ * times that a step may have skipped, and the steps that the marks hide, because they cancel out or
+ * because shard 0 had no slots. Damage is no failure. */
 MUST_CHECK bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
                                       const struct timed_point *point,
                                       const struct timed_point *later);

@@ -196,7 +196,7 @@ static const char *find_ambiguity(const struct printing *printing, const struct 
         search->count == 1 && number == UINT64_MAX &&
         !leg_search_is_within(search, end->from_ms, end->from_ms + ARCHIVE_GAP_MS + 1);
     if (!search->is_skewed && (search->count == 0 || is_unreached) && search->skip_ms != 0) {
-        return "the clock skipped these times";
+        return SKIPPED_TIMES;
     }
     if (!search->is_skewed && (search->count > 1 || search->repeats_in_leg)) {
         return "the clock showed these times more than once";
