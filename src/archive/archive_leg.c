@@ -112,8 +112,8 @@ struct leg_outcome leg_search_take(struct leg_search *search, const struct archi
     struct leg_outcome outcome = {.is_hit = true};
     struct leg_hit hit = {.number = leg->number};
     const bool has_step = leg->step_ms != 0;
-    const bool is_before =
-        !search->has_hit && leg_search_is_within(search, leg->from_ms, leg->from_ms + leg->span_ms);
+    const bool is_in_span = leg_search_is_within(search, leg->from_ms, leg->from_ms + leg->span_ms);
+    const bool is_before = !search->has_hit && is_in_span;
     const bool is_after =
         has_step && leg_search_is_within(search, leg->to_ms - leg->span_ms, leg->to_ms);
     search->may_repeat |= leg->step_ms < 0 && is_below(search, leg->to_ms);
@@ -122,7 +122,8 @@ struct leg_outcome leg_search_take(struct leg_search *search, const struct archi
         hit.elapsed_ms = search->until_ms - (is_before ? leg->from_ms : leg->to_ms - leg->span_ms);
         hit.outage_ms = leg->has_election ? leg->span_ms : 0;
         search->is_skewed |= leg->is_skewed;
-        search->repeats_in_leg |= is_before && is_after && leg->is_one_log && leg->step_ms < 0;
+        /* A restore reads this leg's log from its start, whatever earlier legs have shown. */
+        search->repeats_in_leg |= is_in_span && is_after && leg->is_one_log && leg->step_ms < 0;
     } else if (lags_at_time(search, leg)) {
         search->is_skewed = true;
     } else {
