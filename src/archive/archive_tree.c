@@ -296,16 +296,17 @@ bool archive_cursor_look_ahead(struct archive_cursor *cursor, archive_object_vis
     const uint64_t key = cursor->objects[cursor->taken - 1].key;
     struct archive_cursor *ahead = mem_alloc(sizeof(*ahead));
     struct archive_object other = {.key = key};
+    /* A late batch can put a few manifests before the one that overlaps. */
+    const uint32_t visits_min = cursor->tree.kind == ARCHIVE_POINTS ? 4 : 1;
     *ahead = *cursor;
     ahead->is_looking_ahead = true;
-    if (!ahead->has_ended && ahead->count < ARCHIVE_CURSOR_OBJECTS) {
-        ahead->has_ended = true; /* It has the whole folder. */
-        if (ahead->taken == ahead->count) {
-            archive_cursor_begin(ahead, &cursor->tree, key + 1);
-        }
-    }
-    while (archive_tree_share_folder(&cursor->tree, key, other.key) &&
-           archive_cursor_next(ahead, &other)) {
+    /* A listing that is not full has whole folders. */
+    ahead->has_ended |=
+        ahead->count < ARCHIVE_CURSOR_OBJECTS && ahead->count - ahead->taken >= visits_min;
+    for (uint32_t visits = 0;
+         (visits < visits_min || archive_tree_share_folder(&cursor->tree, key, other.key)) &&
+         archive_cursor_next(ahead, &other);
+         visits++) {
         ahead->has_failed = !visit(context, &other);
         ahead->has_ended |= ahead->has_failed;
     }

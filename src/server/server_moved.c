@@ -62,8 +62,7 @@ void server_moved_begin(struct server *server)
 {
     struct config_move move;
     struct raft_member member = {.id = server->self_id};
-    /* Without a log there are no recorded addresses yet, so the next tick compares again.
-     */
+    /* Without a log there are no recorded addresses yet, so each tick compares again. */
     server->is_moved = server->founding.is_open;
     server_moved_find(server, &move);
     memcpy(member.raft_address, move.addresses.raft_address, LIMIT_ADDRESS_BYTES);

@@ -180,6 +180,39 @@ UNIT_TEST(archive_point, a_late_point_after_a_gap_hides_no_earlier_point)
     sim_store_deinit(&store);
 }
 
+/* Point 13 shares a manifest with one from hours later. The late batch ends in between. The earlier
+ * points vary where the reader's listing ends. */
+UNIT_TEST(archive_point, a_late_batch_in_other_folders_does_not_hide_a_long_manifest)
+{
+    enum { HOUR_MS = 3600 * 1000 };
+    for (uint64_t first = 1; first <= 9; first++) {
+        struct sim_store store;
+        struct archive archive = sim_store_init(&store, NULL);
+        struct archive_point batch[] = {sound, sound};
+        struct archive_points points;
+        for (uint64_t number = first; number < 10; number++) {
+            put_point(&archive, number, (int64_t)number);
+        }
+        for (uint32_t i = 0; i < 2; i++) {
+            batch[i].number = 13 + i;
+            batch[i].previous = i == 0 ? 9 : 13;
+            batch[i].time_ms = 100 + (int64_t)i * 5 * HOUR_MS;
+        }
+        CU_ASSERT(archive_points_put(&archive, batch, 2));
+        put_point(&archive, 10, 101);
+        put_point(&archive, 11, 102);
+        put_point(&archive, 12, HOUR_MS);
+        archive_points_begin(&points, &archive, 0);
+        for (uint64_t number = first - 1; archive_points_next(&points);
+             number = points.current.number) {
+            CU_ASSERT_EQUAL(points.current.previous, number);
+        }
+        CU_ASSERT_EQUAL(points.current.number, 14);
+        archive_points_close(&points);
+        sim_store_deinit(&store);
+    }
+}
+
 UNIT_TEST(archive_point, a_set_is_not_pinned_where_a_shard_was_idle_before_its_snapshot)
 {
     struct track track = {.snapshots = {{.key = 7, .detail = 2}}, .snapshots_count = 1};
