@@ -161,7 +161,7 @@ bool archive_segment_list_next(struct archive_cursor *cursor, uint64_t index,
     bool has_next = archive_cursor_next(cursor, out);
     if (has_next && out->detail > index + 1) {
         struct archive_object cover = *out;
-        has_next = archive_cursor_look_ahead(cursor, keep_earliest, &cover);
+        has_next = archive_cursor_look_ahead(cursor, 1, keep_earliest, &cover);
         /* A shorter segment that continues the log will do too. */
         while (has_next && out->detail > max_u64(cover.detail, index + 1) &&
                out->key <= cover.key) {

@@ -384,7 +384,10 @@ static bool open_manifests(struct archive_points *points)
             return false;
         }
     }
-    return archive_cursor_look_ahead(cursor, open_overlapping, points);
+    /* Before version 0.6.0, a manifest could span folders, so the manifests of a late upload may be
+     * listed before it. */
+    enum { VISITS_MIN = 4 };
+    return archive_cursor_look_ahead(cursor, VISITS_MIN, open_overlapping, points);
 }
 
 /* Of two points with one key, the one with more data comes first, and so hides the other. */

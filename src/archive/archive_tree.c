@@ -290,14 +290,12 @@ bool archive_cursor_replace(struct archive_cursor *cursor, struct archive_object
     return is_found;
 }
 
-bool archive_cursor_look_ahead(struct archive_cursor *cursor, archive_object_visitor *visit,
-                               void *context)
+bool archive_cursor_look_ahead(struct archive_cursor *cursor, uint32_t visits_min,
+                               archive_object_visitor *visit, void *context)
 {
     const uint64_t key = cursor->objects[cursor->taken - 1].key;
     struct archive_cursor *ahead = mem_alloc(sizeof(*ahead));
     struct archive_object other = {.key = key};
-    /* A late batch can put a few manifests before the one that overlaps. */
-    const uint32_t visits_min = cursor->tree.kind == ARCHIVE_POINTS ? 4 : 1;
     *ahead = *cursor;
     ahead->is_looking_ahead = true;
     /* A listing that is not full has whole folders. */

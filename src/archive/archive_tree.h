@@ -101,9 +101,9 @@ MUST_CHECK bool archive_cursor_replace(struct archive_cursor *cursor,
 /* Returns false after a failure. */
 typedef bool archive_object_visitor(void *context, const struct archive_object *object);
 /* After an interrupted merge or a takeover, later objects may overlap the one that the cursor gave
- * last. This visits the rest of its folder, and at least the next log segment or the next four
- * manifests, without moving the cursor. False: has_failed is set. */
-MUST_CHECK bool archive_cursor_look_ahead(struct archive_cursor *cursor,
+ * last. This visits the rest of its folder, and at least the next visits_min objects, without
+ * moving the cursor. False: has_failed is set. */
+MUST_CHECK bool archive_cursor_look_ahead(struct archive_cursor *cursor, uint32_t visits_min,
                                           archive_object_visitor *visit, void *context);
 /* Fails unless the object that the cursor gave last was listed with the size in its name. */
 MUST_CHECK bool archive_cursor_check_size(const struct archive_cursor *cursor);

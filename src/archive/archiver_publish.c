@@ -86,11 +86,15 @@ bool publish_is_overtaken(struct archive *archive, const struct archive_point *p
     return true;
 }
 
-/* A point whose key follows that of the last by 1 begins a manifest (archive_point.h). */
+/* A point begins a new manifest if it belongs to another folder, or if its key follows that of the
+ * previous point by 1 (archive_point.h). */
 static bool put_points(struct archive *archive, const struct archive_point *batch, uint32_t count)
 {
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
     for (uint32_t first = 0, end = 1; end <= count; end++) {
-        if (end == count || batch[end].time_ms == batch[end - 1].time_ms + 1) {
+        const uint64_t last_key = (uint64_t)batch[end - 1].time_ms;
+        if (end == count || (uint64_t)batch[end].time_ms == last_key + 1 ||
+            !archive_tree_share_folder(&tree, last_key, (uint64_t)batch[end].time_ms)) {
             if (!archive_points_put(archive, batch + first, end - first)) {
                 return false;
             }

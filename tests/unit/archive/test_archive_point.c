@@ -213,6 +213,33 @@ UNIT_TEST(archive_point, a_late_batch_in_other_folders_does_not_hide_a_long_mani
     }
 }
 
+UNIT_TEST(archive_point, a_late_batch_of_many_manifests_hides_no_published_point)
+{
+    enum { HOUR_MS = 3600 * 1000, LATE = 20 };
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_point batch[] = {sound, sound};
+    struct archive_points points;
+    put_point(&archive, 1, 1);
+    for (uint32_t i = 0; i < 2; i++) {
+        batch[i].number = LATE + 2 + i;
+        batch[i].previous = i == 0 ? 1 : LATE + 2;
+        batch[i].time_ms = 100 + (int64_t)i * (LATE + 1) * HOUR_MS;
+    }
+    CU_ASSERT(publish_batch(&archive, batch, 2, NULL));
+    for (uint64_t i = 0; i < LATE; i++) {
+        put_point(&archive, 2 + i, 101 + (int64_t)i * HOUR_MS);
+    }
+    const uint64_t numbers[] = {1, LATE + 2, LATE + 3};
+    archive_points_begin(&points, &archive, 0);
+    for (uint32_t i = 0; i < 3; i++) {
+        CU_ASSERT(archive_points_next(&points));
+        CU_ASSERT_EQUAL(points.current.number, numbers[i]);
+    }
+    archive_points_close(&points);
+    sim_store_deinit(&store);
+}
+
 UNIT_TEST(archive_point, a_set_is_not_pinned_where_a_shard_was_idle_before_its_snapshot)
 {
     struct track track = {.snapshots = {{.key = 7, .detail = 2}}, .snapshots_count = 1};

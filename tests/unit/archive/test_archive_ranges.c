@@ -45,7 +45,6 @@ static void expect_listed(struct sim_store *store, struct archive *archive, cons
     const char *output = (const char *)buf_slice(&store->output).bytes;
     CU_ASSERT_PTR_NOT_NULL(strstr(output, restorable));
     CU_ASSERT_PTR_NOT_NULL(strstr(output, ambiguous));
-    sim_store_deinit(store);
 }
 
 /* The clock is set forward to 5.2 s, and then back by 100 ms, which is too little for a step. A
@@ -60,10 +59,11 @@ UNIT_TEST(archive_ranges, skipped_times_stay_ambiguous_after_a_small_correction)
     put_point(&archive, 4, 5500, 4600, 900);
     expect_listed(&store, &archive, "restorable " AT("05.110") " to " AT("05.500"),
                   "ambiguous  " AT("05.110") " to " AT("05.199") ": the clock skipped");
+    sim_store_deinit(&store);
 }
 
-/* After the same correction, the clock is set back during a long leg. The log of that leg can have
- * the time of point 3 twice. */
+/* After a correction of 30 ms, the clock is set back during a long leg. The log of that leg can
+ * have the time of point 3 twice. */
 UNIT_TEST(archive_ranges, a_step_back_repeats_the_time_of_a_small_correction)
 {
     struct sim_store store;
@@ -74,4 +74,5 @@ UNIT_TEST(archive_ranges, a_step_back_repeats_the_time_of_a_small_correction)
     put_point(&archive, 4, 7000, 7000, 0);
     expect_listed(&store, &archive, "restorable " AT("04.680") " to " AT("04.680"),
                   "ambiguous  " AT("04.680") " to " AT("04.680") ": the clock showed");
+    sim_store_deinit(&store);
 }
