@@ -154,8 +154,8 @@ struct server {
     struct cluster_options cluster_options; /* as this node went by them last */
     struct peer_node_info self_info;
     uint64_t self_id;
-    bool is_moved;           /* self_info and the log have to be compared again */
-    bool is_address_settled; /* all members were heard, and none had the Redis address */
+    bool must_compare_addresses; /* those of self_info with those in the log */
+    bool is_address_settled;     /* all members were heard, and none had the Redis address */
     char taken_address[LIMIT_ADDRESS_BYTES]; /* given by the options, but another member has it */
     struct raft_configuration bootstrap;
     struct server_founding founding;
@@ -279,7 +279,7 @@ uint32_t server_founding_list_standbys(const struct server *server,
                                        struct server_standby out[LIMIT_MEMBERS]);
 
 /* server_moved.c: addresses that the options say and the log does not: this node's, at its start
- * and when is_moved says so, and those of others that are not reached, once a second. */
+ * and when must_compare_addresses is set, and those of unreachable others, once a second. */
 void server_moved_begin(struct server *server);
 void server_moved_tick(struct server *server);
 /* Tells the other nodes where clients reach this one, if that has changed. */

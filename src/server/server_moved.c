@@ -63,7 +63,7 @@ void server_moved_begin(struct server *server)
     struct config_move move;
     struct raft_member member = {.id = server->self_id};
     /* Without a log there are no recorded addresses yet, so each tick compares again. */
-    server->is_moved = server->founding.is_open;
+    server->must_compare_addresses = server->founding.is_open;
     server_moved_find(server, &move);
     memcpy(member.raft_address, move.addresses.raft_address, LIMIT_ADDRESS_BYTES);
     memcpy(member.http_address, move.addresses.http_address, LIMIT_ADDRESS_BYTES);
@@ -109,7 +109,7 @@ static void avoid_taken_address(struct server *server, const char *before)
     server->is_address_settled = holder == NULL && has_heard_all(server->loop.replica);
     if (holder == NULL) {
         /* A refused move is cancelled even if the announced address stays the same. */
-        server->is_moved = server->is_moved || server->taken_address[0] != '\0';
+        server->must_compare_addresses |= server->taken_address[0] != '\0';
         server->taken_address[0] = '\0';
         return;
     }
@@ -135,7 +135,7 @@ void server_moved_announce(struct server *server)
         strcmp(info->https_address, before.https_address) != 0) {
         peer_net_set_self(server->peers, info);
         replica_set_client_addresses(server->loop.replica, info);
-        server->is_moved = server->is_moved || is_moved;
+        server->must_compare_addresses |= is_moved;
     }
 }
 
@@ -182,7 +182,7 @@ void server_moved_tick(struct server *server)
     tell_strangers(server);
     server_moved_announce(server);
     /* One after the other: whoever changes a port and changes it back means what it was. */
-    if (server->is_moved && !replica_is_moving(server->loop.replica)) {
+    if (server->must_compare_addresses && !replica_is_moving(server->loop.replica)) {
         server_moved_begin(server);
     }
     const struct raft_configuration *members = replica_configuration(server->loop.replica);
