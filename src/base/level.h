@@ -222,6 +222,8 @@ enum {
     LEVEL_LATER_SEARCH = 7,
     /* Time series, and the TS commands. */
     LEVEL_TIME_SERIES = 7,
+    /* After a restorable point, the log rejects the transactions of an empty shard of 0.3.0. */
+    LEVEL_UNMARKED_CALLS = 7,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,

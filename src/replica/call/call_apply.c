@@ -576,7 +576,7 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
     struct applied_call applied = {.is_own = is_own, .prng = prng};
     const struct call_header *header = &applied.entry.header;
     if (!call_entry_get(&replica->arguments, &applied.entry) || replica->work->is_ending ||
-        replica->shards->catalog == NULL) {
+        replica->shards->catalog == NULL || !shard_marks_check_call(replica, &applied.entry)) {
         return 0;
     }
     /* A group may have been another shard before it replaced this one. */

@@ -428,8 +428,9 @@ static void propose(struct replica *replica, const struct call_header *header,
 {
     char text[REFUSAL_BYTES];
     const char *refusal = find_refusal(replica, call, text);
-    bool is_behind =
-        find_caller(replica->calls, &header->origin)->bytes[false] >= CALL_WINDOW_BYTES;
+    const struct caller *caller = find_caller(replica->calls, &header->origin);
+    bool is_behind = caller->bytes[false] >= CALL_WINDOW_BYTES;
+    const bool lacks_mark = caller->flow.echo_ms == 0 && caller->address[0] != '\0';
     uint32_t conditions =
         (call_needs_conditions(call) ? replica_conditions(replica) : 0) |
         (is_behind || call_gate_defers(replica, &header->origin, call) ? CALL_ENTRY_IS_DEFERRED
@@ -438,6 +439,7 @@ static void propose(struct replica *replica, const struct call_header *header,
     call_entry_put_head(
         out, &(struct call_entry){.header = *header,
                                   .conditions = conditions,
+                                  .unmarked_from = lacks_mark ? caller->shard + 1 : 0,
                                   .refusal = slice_of_string(refusal == NULL ? "" : refusal)});
     size_t header_size = buf_size(out);
     if (refusal != NULL) {

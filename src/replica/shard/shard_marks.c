@@ -21,6 +21,7 @@ static struct shard_marks *marks_of_leader(struct replica *replica)
     struct shard_marks *marks = &replica->shards->marks;
     if (marks->term != replica->status.term) {
         *marks = (struct shard_marks){.applied = marks->applied,
+                                      .has_cut_point = marks->has_cut_point,
                                       .term = replica->status.term,
                                       .has_changes = true,
                                       .changed_index = replica->status.last_index};
@@ -77,6 +78,7 @@ void shard_marks_load(struct replica *replica)
 {
     struct bytes_reader reader = bytes_reader_of(shard_store_read(replica, SHARD_MARK_ROW));
     replica->shards->marks.applied = bytes_get_u64(&reader);
+    replica->shards->marks.has_cut_point = bytes_left(&reader) > 0;
     replica_note_mark(replica, replica->shards->marks.applied);
 }
 
@@ -88,11 +90,41 @@ void shard_marks_apply(struct replica *replica, const struct shard_step *step)
         const bool begins_set = step->token >= shard_mark_next_set(marks->applied);
         marks->applied = step->token;
         replica_note_mark(replica, step->token);
+        const bool cuts_point = step->type == STEP_MARK && step->chunk != 0;
+        marks->has_cut_point |=
+            cuts_point && keyspace_level(replica->keyspace) >= LEVEL_UNMARKED_CALLS;
         bytes_put_u64(&bytes, marks->applied);
+        if (marks->has_cut_point) {
+            bytes_put_u8(&bytes, 1);
+        }
         shard_store_row(replica, SHARD_MARK_ROW, &bytes);
         shard_archives_note_mark(replica, step->time_ms);
         make_summary(replica, begins_set);
     }
+}
+
+static bool is_empty(const struct shard_catalog *catalog, uint32_t shard)
+{
+    return slot_set_count(&catalog->shards[shard].slots) == 0 &&
+           shard_catalog_move_of(catalog, shard) == NULL;
+}
+
+bool shard_marks_check_call(const struct replica *replica, struct call_entry *entry)
+{
+    const struct shards *shards = replica->shards;
+    const uint32_t from = entry->unmarked_from - 1;
+    if (from >= LIMIT_SHARDS || !shards->marks.has_cut_point ||
+        (shards->catalog->shards[from].exists && !is_empty(shards->catalog, from))) {
+        return true;
+    }
+    const struct call *call = &entry->call;
+    if (call->kind == CALL_LOCK || (call->kind == CALL_RUN && call->participants.size > 0)) {
+        entry->refusal = SLICE_LITERAL(
+            "ERR the cluster's archive cannot record a transaction across shards from a shard of "
+            "version 0.3.0 without slots. Upgrade this node, or connect to another shard");
+    }
+    /* A refusal would not release the lock that such a call holds. */
+    return call->kind != CALL_RUN || !call_is_decision(call);
 }
 
 /* ---- The leader ---- */
@@ -121,12 +153,6 @@ static bool confirms_slots(const struct replica *replica, uint32_t shard)
                ? slot_set_contains(&shards->state.owned, &shards->catalog->shards[shard].slots)
                : status != NULL && !status->has_conflict &&
                      status->catalog_version == shards->catalog->version;
-}
-
-static bool is_empty(const struct shard_catalog *catalog, uint32_t shard)
-{
-    return slot_set_count(&catalog->shards[shard].slots) == 0 &&
-           shard_catalog_move_of(catalog, shard) == NULL;
 }
 
 static bool knows_catalog(const struct replica *replica)

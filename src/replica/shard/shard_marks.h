@@ -26,7 +26,12 @@
  * 0 as its home does not call shard 0 optional.
  * - Stored replies of numbered writes without keys. Such a point may lack them.
  *
- * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log.
+ * Version 0.3.0 passes on no marks. No point forms while such a shard has slots, but points can
+ * form if it is empty or removed. Its locks and decisions are therefore accepted only before a
+ * log's first point, so that every point has all of them.
+ *
+ * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log. A byte with the
+ * value 1 follows it if has_cut_point is set.
  *
  * No point forms while a shard with slots is down, or while a shard is joining. For a full set, one
  * node of each shard saves the state before the same mark, so the snapshots hold nothing that the
@@ -37,11 +42,13 @@
 
 #include "wire/shard/shard_summary.h"
 
+struct call_entry;
 struct replica;
 struct shard_message;
 
 struct shard_marks {
     uint64_t applied;
+    bool has_cut_point; /* an applied mark has ended a point, from LEVEL_UNMARKED_CALLS on */
     /* Of a leader, in term. */
     uint64_t term;
     uint64_t appended;
@@ -73,14 +80,18 @@ void shard_marks_note_step(struct replica *replica, const struct shard_step *ste
 /* Has a leader begin a mark although nothing has changed, so that a new snapshot gets a point. */
 void shard_marks_request(struct replica *replica, bool is_for_set);
 
+/* Checks a call from version 0.3.0 while it is applied. It may set the entry's refusal. False: the
+ * call has to be ignored, and its transaction is aborted when its locks time out. */
+bool shard_marks_check_call(const struct replica *replica, struct call_entry *entry);
+
 /* ---- For the other files of this directory ---- */
 
 /* Whether this node leads, and may have changes that no applied mark follows. */
 bool shard_marks_are_pending(const struct replica *replica);
 
 /* Whether a message has to be dropped, because it has calls from version 0.3.0 while points can
- * form. That version passes on no marks, so a point could contain only a part of a transaction. The
- * sender is in a removed shard, or in an empty one that has not reported its level yet. */
+ * form. This protects the points from before LEVEL_UNMARKED_CALLS, which shard_marks_check_call
+ * does not know of. */
 bool shard_marks_refuse(const struct replica *replica, const struct shard_message *message);
 
 void shard_marks_load(struct replica *replica);
