@@ -105,7 +105,8 @@ def test_the_feed_resumes_anywhere_while_slots_move(cluster):
 
     feed = Feed(cluster.running(0))
     heard = defaultdict(list)
-    writer = ThreadPoolExecutor(1).submit(write)
+    pool = ThreadPoolExecutor(1)
+    writer = pool.submit(write)
     try:
         for target, node in zip((0, 1, 2, 1, 2), cluster.nodes):
             feed.client.close()
@@ -116,6 +117,7 @@ def test_the_feed_resumes_anywhere_while_slots_move(cluster):
                 heard[key[1]].append(key)
     finally:
         stop.set()
+        pool.shutdown()
         writer.result()
     while sum(map(len, heard.values())) < sum(map(len, written.values())):
         key = feed.next_change()[1]

@@ -281,6 +281,23 @@ UNIT_TEST(forward_escapes, short_conflicts_over_undeclared_keys_lock_no_whole_sh
     forward_lab_close();
 }
 
+UNIT_TEST(forward_escapes, a_script_locks_whole_shards_after_exactly_16_quick_restarts)
+{
+    bool has_locked_whole = false;
+    for (uint32_t tags = 1; !has_locked_whole; tags++) {
+        char words[128];
+        (void)snprintf(words, sizeof(words),
+                       "EVAL for\ti=1,%u\tdo\tredis.call('KEYS','{'..i..'}*')end"
+                       "\treturn(redis.call('INCR','a')) 2 a b",
+                       tags);
+        forward_lab_open(1);
+        forward_lab_expect(shard_lab_client(0), words, ":1");
+        has_locked_whole = figures_of(0)->shard_locks > 0;
+        CU_ASSERT_EQUAL_FATAL(has_locked_whole, figures_of(0)->script_restarts >= 16);
+        forward_lab_close();
+    }
+}
+
 /* Each slot that the script lists costs it a restart. */
 UNIT_TEST(forward_escapes, a_script_locks_whole_shards_after_few_restarts_only_if_they_are_slow)
 {
