@@ -23,8 +23,13 @@ static void on_stop(int number)
     if (mapped != NULL) {
         mapped->offset = 0;
     }
-    /* With SA_NODEFER, raise ends the process at once. It returns only in a container's process 1,
-     * for which the kernel drops signals that have no handler. */
+    /* SA_NODEFER would not unblock the signal under ThreadSanitizer, which masks all signals. */
+    sigset_t signals;
+    (void)sigemptyset(&signals);
+    (void)sigaddset(&signals, number);
+    (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+    /* This ends the process at once. It returns only in a container's process 1, for which the
+     * kernel drops signals that have no handler. */
     (void)raise(number);
     _exit(SIGNAL_STATUS + number);
 }
@@ -33,8 +38,7 @@ static void excuse_signal(int number)
 {
     struct sigaction action;
     if (sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_DFL) {
-        action =
-            (struct sigaction){.sa_handler = on_stop, .sa_flags = (int)SA_RESETHAND | SA_NODEFER};
+        action = (struct sigaction){.sa_handler = on_stop, .sa_flags = (int)SA_RESETHAND};
         (void)sigaction(number, &action, NULL);
     }
 }
