@@ -299,8 +299,8 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
                                                   "the clock also showed these times in a gap"});
         }
     }
-    /* The log may show that the step has skipped these times. They are listed if the clock then
-     * went back by too little for a step. */
+    /* A forward step may have skipped these times, so a restore may refuse them. If the clock then
+     * went back by too little to count as a step, they also lie in a restorable range. */
     if (leg.step_ms > 0 && leg.is_one_log) {
         append_range(lags, (struct lag_range){
                                {leg.to_ms - leg.span_ms, leg.to_ms}, leg.number, SKIPPED_TIMES});

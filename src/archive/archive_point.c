@@ -384,8 +384,8 @@ static bool open_manifests(struct archive_points *points)
             return false;
         }
     }
-    /* Before version 0.6.0, a manifest could span folders, so the manifests of a late upload may be
-     * listed before it. */
+    /* Before version 0.6.0, a manifest could span folders. Its name has its last key, so manifests
+     * that overlap it may be listed first. The reader finds it if it is among the next four. */
     enum { VISITS_MIN = 4 };
     return archive_cursor_look_ahead(cursor, VISITS_MIN, open_overlapping, points);
 }

@@ -15,7 +15,8 @@
  * The two may then give one number different keys and optional shards. The points of both are
  * consistent, so readers merge all manifests by key, and skip each point whose number does not
  * rise. A late upload therefore never makes a key select a lower number, or a point look missing.
- * All points of a manifest belong to one folder, so readers find overlapping manifests there.
+ * Since version 0.6.0, all points of a manifest belong to one folder (archive_tree.h). A reader
+ * therefore finds overlapping manifests in the same folder.
  *
  * Points before that of the oldest set have expired.
  * The functions here take keys; archive_timeline.h deals with times.

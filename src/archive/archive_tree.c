@@ -298,7 +298,8 @@ bool archive_cursor_look_ahead(struct archive_cursor *cursor, uint32_t visits_mi
     struct archive_object other = {.key = key};
     *ahead = *cursor;
     ahead->is_looking_ahead = true;
-    /* A listing that is not full has whole folders. */
+    /* A listing that did not fill the array ends at the end of a folder. If it also has visits_min
+     * more objects, no further listing is needed. */
     ahead->has_ended |=
         ahead->count < ARCHIVE_CURSOR_OBJECTS && ahead->count - ahead->taken >= visits_min;
     for (uint32_t visits = 0;

@@ -112,7 +112,7 @@ static bool is_empty(const struct shard_catalog *catalog, uint32_t shard)
 bool shard_marks_check_call(const struct replica *replica, struct call_entry *entry)
 {
     const struct shards *shards = replica->shards;
-    const uint32_t from = entry->unmarked_from - 1;
+    const uint32_t from = entry->unmarked_from - 1; /* UINT32_MAX for a call with a mark */
     if (from >= LIMIT_SHARDS || !shards->marks.has_cut_point ||
         (shards->catalog->shards[from].exists && !is_empty(shards->catalog, from))) {
         return true;
@@ -120,10 +120,11 @@ bool shard_marks_check_call(const struct replica *replica, struct call_entry *en
     const struct call *call = &entry->call;
     if (call->kind == CALL_LOCK || (call->kind == CALL_RUN && call->participants.size > 0)) {
         entry->refusal = SLICE_LITERAL(
-            "ERR the cluster's archive cannot record a transaction across shards from a shard of "
-            "version 0.3.0 without slots. Upgrade this node, or connect to another shard");
+            "ERR this node runs version 0.3.0 and its shard has no slots, so it cannot run "
+            "transactions across shards in a cluster that has been archived. Upgrade this node, "
+            "or connect to another shard");
     }
-    /* A refusal would not release the lock that such a call holds. */
+    /* A decision that holds a lock is ignored instead, because a refusal would not release it. */
     return call->kind != CALL_RUN || !call_is_decision(call);
 }
 

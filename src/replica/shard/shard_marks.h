@@ -26,9 +26,9 @@
  * 0 as its home does not call shard 0 optional.
  * - Stored replies of numbered writes without keys. Such a point may lack them.
  *
- * Version 0.3.0 passes on no marks. No point forms while such a shard has slots, but points can
- * form if it is empty or removed. Its locks and decisions are therefore accepted only before a
- * log's first point, so that every point has all of them.
+ * A shard of version 0.3.0 passes on no marks. No point forms while it has slots, but points can
+ * form once it is empty or removed. A log then rejects its locks and decisions if has_cut_point is
+ * set, so that no point contains only a part of one of its transactions.
  *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log. A byte with the
  * value 1 follows it if has_cut_point is set.
@@ -48,7 +48,8 @@ struct shard_message;
 
 struct shard_marks {
     uint64_t applied;
-    bool has_cut_point; /* an applied mark has ended a point, from LEVEL_UNMARKED_CALLS on */
+    /* Whether this log has applied a mark that cuts a point, at LEVEL_UNMARKED_CALLS or above. */
+    bool has_cut_point;
     /* Of a leader, in term. */
     uint64_t term;
     uint64_t appended;
@@ -80,8 +81,9 @@ void shard_marks_note_step(struct replica *replica, const struct shard_step *ste
 /* Has a leader begin a mark although nothing has changed, so that a new snapshot gets a point. */
 void shard_marks_request(struct replica *replica, bool is_for_set);
 
-/* Checks a call from version 0.3.0 while it is applied. It may set the entry's refusal. False: the
- * call has to be ignored, and its transaction is aborted when its locks time out. */
+/* Checks each call as it is applied. A lock or decision from an empty or removed shard of 0.3.0 may
+ * get a refusal in the entry. If this returns false, the caller must ignore the call, and the
+ * transaction is aborted when its locks time out. */
 bool shard_marks_check_call(const struct replica *replica, struct call_entry *entry);
 
 /* ---- For the other files of this directory ---- */
@@ -90,8 +92,8 @@ bool shard_marks_check_call(const struct replica *replica, struct call_entry *en
 bool shard_marks_are_pending(const struct replica *replica);
 
 /* Whether a message has to be dropped, because it has calls from version 0.3.0 while points can
- * form. This protects the points from before LEVEL_UNMARKED_CALLS, which shard_marks_check_call
- * does not know of. */
+ * form. This check is needed because shard_marks_check_call protects only the points that were
+ * cut at LEVEL_UNMARKED_CALLS or above. */
 bool shard_marks_refuse(const struct replica *replica, const struct shard_message *message);
 
 void shard_marks_load(struct replica *replica);

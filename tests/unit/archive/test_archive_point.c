@@ -180,8 +180,8 @@ UNIT_TEST(archive_point, a_late_point_after_a_gap_hides_no_earlier_point)
     sim_store_deinit(&store);
 }
 
-/* Point 13 shares a manifest with one from hours later. The late batch ends in between. The earlier
- * points vary where the reader's listing ends. */
+/* Points 13 and 14 share a manifest, but are five hours apart. The late points 10 to 12 lie between
+ * them. The loop varies the number of earlier points, so the listing ends at different places. */
 UNIT_TEST(archive_point, a_late_batch_in_other_folders_does_not_hide_a_long_manifest)
 {
     enum { HOUR_MS = 3600 * 1000 };
