@@ -113,7 +113,10 @@ void peer_join_call_back(struct peer_net *net, const struct peer_hello *caller,
     if (info->raft_address[0] == '\0' || callbacks_count >= LIMIT_MEMBERS) {
         return;
     }
-    peer_link_create(net, caller->from, info->raft_address)->is_callback = true;
+    link = peer_link_create(net, caller->from, info->raft_address);
+    link->is_callback = true;
+    /* The first member list that arrives may replace the link's address with an outdated one. */
+    peer_link_tell_address(link, info->raft_address);
 }
 
 void peer_net_join(struct peer_net *net, const struct peer_net_peer *peers, uint32_t count)

@@ -230,7 +230,13 @@ static void want_peer(struct peer_net *net, const struct peer_net_peer *peer)
                                         : adopt_unnamed(net, peer->id, peer->address);
     }
     if (link == NULL) {
+        const struct peer_link *contact =
+            peer->id == RAFT_ID_NONE ? NULL : peer_net_find_answered(net, peer->id);
         link = peer_link_create(net, peer->id, peer->address);
+        /* A joining node has reached the peer at that address, and its list may be outdated. */
+        if (contact != NULL && contact->is_callback) {
+            peer_link_tell_address(link, contact->address);
+        }
     }
     link->is_wanted = true;
     /* A link that was dialled to join may have been a callback, too, until it got its ID. */

@@ -200,6 +200,44 @@ UNIT_TEST(peer_changes, the_node_at_the_join_address_is_a_peer_with_the_first_me
     lab_close(lab);
 }
 
+static bool is_called_back(struct lab *in, void *context)
+{
+    (void)in;
+    (void)context;
+    const struct peer_link *link = peer_net_find_answered(one->net, 2);
+    return link != NULL && link->is_callback && link->state == PEER_LINK_UP;
+}
+
+static bool reaches_second(struct lab *in, void *context)
+{
+    (void)in;
+    (void)context;
+    return peer_net_find(one->net, 2)->state == PEER_LINK_UP;
+}
+
+/* The first entries that a new member receives may be from before the leader moved. The leader is
+ * the node at the join address only in the second round. */
+UNIT_TEST(peer_changes, a_joining_node_reaches_a_caller_whose_listed_address_is_outdated)
+{
+    for (uint32_t is_contact = 0; is_contact <= 1; is_contact++) {
+        char silent[64];
+        begin(3);
+        lab_node_close(&lab->nodes[2]);
+        int listener = lab_raw_listen(silent);
+        (void)snprintf(two->options.self.raft_address, LIMIT_ADDRESS_BYTES, "%s", two->address);
+        peer_net_set_self(two->net, &two->options.self);
+        lab_introduce_one(two, 1, silent);
+        peer_net_join(one->net, &(struct peer_net_peer){RAFT_ID_NONE, two->address}, is_contact);
+        CU_ASSERT(!is_contact || wait_for_line("connected to node node-2"));
+        lab_introduce_one(two, 1, one->address);
+        CU_ASSERT_FATAL(lab_run_until(lab, is_called_back, NULL));
+        peer_net_set_peers(one->net, &(struct peer_net_peer){2, lab->nodes[2].address}, 1);
+        CU_ASSERT(lab_run_until(lab, reaches_second, NULL));
+        (void)close(listener);
+        lab_close(lab);
+    }
+}
+
 UNIT_TEST(peer_changes, joining_ends_own_links_and_keeps_callers_that_have_a_cluster)
 {
     begin(2);
