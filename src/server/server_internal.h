@@ -183,6 +183,7 @@ struct server {
     uint64_t handed_over_ms; /* when a slow or full disk last made this leader give up; 0: never */
     uint64_t join_peer;      /* who answered at the address of join; RAFT_ID_NONE: nobody yet */
     uint64_t join_at_ms;     /* ask, or ask again, from then on */
+    uint64_t join_tries;
     bool has_more_work;
     bool is_gathering; /* replica_ready.is_gathering */
     struct loop_standby *standby;

@@ -11,7 +11,7 @@
 #include "base/logger.h"
 #include "server/server_internal.h"
 
-enum { JOIN_AGAIN_MS = 1000 };
+enum { JOIN_AGAIN_MS = 1000, JOIN_WARNING_TRIES = 10 };
 
 /* Where members may be found. */
 struct addresses {
@@ -108,6 +108,14 @@ void server_join_turn(struct server *server)
     if (server->join_peer != peer) {
         server->join_peer = peer;
         logger_log(LOGGER_NOTICE, "joining: %s is at %s", name, address);
+    }
+    /* The leader sends no refusal, because it has no link to a node that it has not added. */
+    if (++server->join_tries == JOIN_WARNING_TRIES) {
+        logger_log(LOGGER_WARNING,
+                   "joining: the cluster has not added this node yet. Check that it has a leader, "
+                   "whose log gives the reason. If this node was a member at another address, run "
+                   "quorumctl remove %s on the cluster",
+                   server->self_info.name);
     }
     replica_join(server->loop.replica, peer);
 }

@@ -71,6 +71,7 @@ static const struct test tests[] = {
     {"nodes move, one after the other", test_moved_one_by_one, 90, OWN},
     {"all nodes have moved at once", test_moved_all_at_once, 90, OWN},
     {"a node moves before it has stored the log", test_moved_without_log, 90, OWN},
+    {"a wiped node at a new address asks to be removed", test_moved_without_data, 90, OWN},
     {"N2 N6 nodes of another cluster are refused", test_other_cluster, 90, SHARED},
     {"N2 a new cluster of the same names is not heard", test_new_cluster_of_same_names, 60, SHARED},
     {"N2 N6 a duplicate changes nothing", test_duplicate, 90, SHARED},

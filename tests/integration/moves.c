@@ -5,6 +5,7 @@
 #include "integration/membership.h"
 #include "integration/suite.h"
 #include "lib/check.h"
+#include "lib/files.h"
 #include "lib/redis_client.h"
 
 /* All nodes are told the list of today, by name or by address alone. */
@@ -94,4 +95,22 @@ void test_moved_without_log(struct cluster *cluster)
     cluster_start(cluster);
     wait_recorded(cluster, 0, 2);
     cluster_check_agreement(cluster);
+}
+
+/* Such a node could also be a stranger with a member's ID, so an operator has to decide. */
+void test_moved_without_data(struct cluster *cluster)
+{
+    cluster_start(cluster);
+    const uint32_t node = member_grow(cluster, 0, true);
+    cluster_stop(cluster, node);
+    files_remove_tree(cluster->nodes[node].data);
+    cluster->nodes[node].raft_port = cluster_free_port();
+    (void)snprintf(cluster->nodes[node].announce, sizeof(cluster->nodes[node].announce),
+                   "127.0.0.1:%u", cluster->nodes[node].raft_port);
+    cluster->nodes[node].is_outside = true;
+    cluster_launch(cluster, node);
+    cluster_wait_for_log(cluster, node, "quorumctl remove node-4");
+    cluster_wait_for_log(cluster, cluster_wait_leader(cluster), "run quorumctl remove");
+    member_remove(cluster, 0, node);
+    member_wait_voter(cluster, 0, node);
 }

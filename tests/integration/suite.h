@@ -127,6 +127,7 @@ void test_awaited_founder(struct cluster *cluster);
 void test_moved_one_by_one(struct cluster *cluster);
 void test_moved_all_at_once(struct cluster *cluster);
 void test_moved_without_log(struct cluster *cluster);
+void test_moved_without_data(struct cluster *cluster);
 
 /* strangers.c */
 void test_other_cluster(struct cluster *cluster);

@@ -73,7 +73,8 @@ static void format_wait(const struct peer_refusal *refusal, char text[REFUSAL_TE
         (void)snprintf(
             text, REFUSAL_TEXT_BYTES,
             "(node %s) belongs to cluster %s; this node has no cluster yet and is waiting for a "
-            "member to connect to it. If this persists, check --peers on both sides",
+            "member to connect to it. If this persists, check --peers on both sides. If this node "
+            "has moved without its data, remove it with quorumctl remove",
             name, peer_cluster_format(refusal->hello->cluster_id, cluster));
     }
 }
