@@ -453,15 +453,22 @@ bool archive_points_next(struct archive_points *points)
 {
     do {
         const struct archive_point *best = NULL;
+        bool has_successor = false;
         for (uint32_t i = 0; i < points->count; i++) {
             struct open_manifest *manifest = &points->manifests[i];
-            if (skip_past(points, manifest) &&
-                (best == NULL || comes_first(&manifest->next, best))) {
-                best = &manifest->next;
+            if (skip_past(points, manifest)) {
+                has_successor |= manifest->next.previous <= points->current.number;
+                best = best == NULL || comes_first(&manifest->next, best) ? &manifest->next : best;
             }
         }
         /* A manifest that is not open yet may have any later key. */
         if (best != NULL && (uint64_t)best->time_ms <= points->object.key) {
+            /* The predecessor of one archiver's point may have expired, while the other archiver
+             * gave that number a later key. */
+            if (has_successor && points->current.number != 0 &&
+                best->previous > points->current.number) {
+                points->unusable_to = best->previous;
+            }
             take_point(points, best);
             points->has_failed = false;
             return true;

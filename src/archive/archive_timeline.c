@@ -160,6 +160,7 @@ static bool advance(struct walking *walking, const struct timed_point *later)
     /* A second archiver may have published the numbers that the later point has skipped. */
     while (is_read && last->point.number != 0 && later->point.number > last->point.number + 1 &&
            (surrounds_time(walking, later) || timed_point_step(last, later) != 0 ||
+            later->point.clock_ms < last->point.clock_ms ||
             later->point.stepped_ms > last->point.time_ms)) {
         if (!find_between(walking, &later->point, between)) {
             is_read = archive_is_damaged(walk->archive) &&

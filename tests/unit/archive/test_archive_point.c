@@ -2,6 +2,7 @@
 #include "archive/archive_point.h"
 
 #include "archive/archive_snapshot.h"
+#include "archive/archive_timeline.h"
 #include "archive/archiver_publish.h"
 #include "archive/archiver_resume.h"
 #include "lib/unit.h"
@@ -301,4 +302,55 @@ UNIT_TEST(archive_point, a_restart_uses_no_expiring_snapshot_of_a_replaced_group
     CU_ASSERT_EQUAL(resume_begin_track(&present, &sound, 3, 9), 3);
     CU_ASSERT_EQUAL(resume_begin_track(&replaced, &sound, 3, 9), 9);
     CU_ASSERT(present.cut == 7 && replaced.cut == 0);
+}
+
+/* Stores one manifest. Each row has a point's number, key and time. */
+static void put_rows(struct archive *archive, const int64_t rows[][3], uint32_t count)
+{
+    struct archive_point batch[] = {sound, sound, sound};
+    for (uint32_t i = 0; i < count; i++) {
+        batch[i].number = (uint64_t)rows[i][0];
+        batch[i].previous = batch[i].number - 1;
+        batch[i].time_ms = rows[i][1];
+        batch[i].parts[0].mark = (struct archive_mark){
+            .time = {.is_known = true, .stamp_ms = rows[i][2], .mark = batch[i].number, .term = 1},
+            .time_ms = rows[i][2]};
+        batch[i].parts[1].mark = batch[i].parts[0].mark;
+    }
+    CU_ASSERT(archive_points_put(archive, batch, count));
+}
+
+UNIT_TEST(archive_point, a_late_point_whose_predecessor_has_expired_is_no_damage)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct archive_points points;
+    put_rows(&archive, (const int64_t[][3]){{34, 4001, 1}, {35, 4081, 2}}, 2);
+    put_rows(&archive, (const int64_t[][3]){{36, 4077, 3}}, 1);
+    archive_points_begin(&points, &archive, 0);
+    CU_ASSERT(archive_points_next(&points) && archive_points_next(&points));
+    CU_ASSERT(points.current.number == 36 && points.current.previous == 34);
+    archive_points_close(&points);
+    sim_store_deinit(&store);
+}
+
+static void note_point_31(void *context, const struct timed_point *point,
+                          const struct timed_point *later)
+{
+    (void)later;
+    *(bool *)context |= point->point.number == 31;
+}
+
+/* The manifest with point 30 is listed last, so no names show that the time goes back after it. */
+UNIT_TEST(archive_point, a_walk_finds_a_time_that_goes_back_within_a_late_manifest)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    bool is_found = false;
+    put_rows(&archive, (const int64_t[][3]){{30, 3324, 3324}, {31, 3352, 3352}}, 2);
+    put_rows(&archive, (const int64_t[][3]){{31, 3325, 2162}, {32, 3341, 2194}}, 2);
+    CU_ASSERT(archive_timeline_walk(
+        &(struct archive_walk){&archive, 3324, 2188, note_point_31, &is_found}));
+    CU_ASSERT(is_found);
+    sim_store_deinit(&store);
 }
