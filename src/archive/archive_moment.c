@@ -147,7 +147,11 @@ static bool search_log(const struct archive_moment *moment, struct log_search *o
             break;
         }
     }
-    if (step == ARCHIVE_LOG_END) {
+    /* If the log breaks off after a step back, the next point shows whether the clock can have
+     * reached the time again in the missing part. */
+    const bool is_bounded = out->count > 0 && moment->after.point.number != 0 &&
+                            moment->after.point.clock_ms <= moment->until_ms;
+    if (step == ARCHIVE_LOG_END && !is_bounded) {
         log_search_end(out);
     }
     archive_log_close(&log);

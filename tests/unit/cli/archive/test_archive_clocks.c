@@ -507,3 +507,27 @@ UNIT_TEST(archive_clocks, the_gap_of_one_archiver_hides_no_point_of_another)
     CU_ASSERT(is_listed(list_times(), "  restorable", points[2].clock_ms));
     end();
 }
+
+/* The next point shows that the clock did not reach that time again in the lost log. */
+UNIT_TEST(archive_clocks, a_log_that_is_lost_after_a_step_back_leaves_the_last_point_restorable)
+{
+    begin();
+    has_writes = true;
+    run(0, 0, 3);
+    run(-60, -60, 1);
+    put_logs();
+    run(-60, -60, 2);
+    run(0, 0, 1);
+    points[3] = points[5];
+    points[4] = points[6];
+    points[3].previous = points[2].number;
+    points[3].is_lost = true;
+    points[3].gap_ms = points[2].time_ms;
+    count = 5;
+    for (uint32_t i = 0; i < count; i++) {
+        points[i].count = 1;
+    }
+    CU_ASSERT(is_listed(list_times(), "  restorable", points[2].clock_ms));
+    CU_ASSERT_FALSE(is_refused(points[2].clock_ms));
+    end();
+}
