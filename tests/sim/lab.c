@@ -233,10 +233,12 @@ static void note_heavy(struct lab_node *node)
     const bool awaits_save = node->replica->applied_index < node->replica->commit_index &&
                              node->state.operations_count > 0 &&
                              cold_limit_holds_apply(node->replica);
-    if (node->applied_before < node->replica->applied_index || replica_is_paused(node->replica) ||
+    /* A snapshot counts too, because it may contain the write that later ones wait for. */
+    if (node->noted_index < node->replica->applied_index || replica_is_paused(node->replica) ||
         awaits_save) {
         node->applied_ms = node->lab->now_ms;
     }
+    node->noted_index = node->replica->applied_index;
     node->is_ending_turn = false;
     if (heavy_ms > 0) {
         node->busy_until_ms = node->lab->now_ms + heavy_ms;
