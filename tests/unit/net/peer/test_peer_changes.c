@@ -176,6 +176,14 @@ UNIT_TEST(peer_changes, a_hint_does_not_replace_the_address_that_a_node_announce
 
 /* ---- Joining ---- */
 
+static bool is_called_back(struct lab *in, void *context)
+{
+    (void)in;
+    (void)context;
+    const struct peer_link *link = peer_net_find_answered(one->net, 2);
+    return link != NULL && link->is_callback && link->state == PEER_LINK_UP;
+}
+
 /* A learner gets no second member list, which a promotion would bring. */
 UNIT_TEST(peer_changes, the_node_at_the_join_address_is_a_peer_with_the_first_member_list)
 {
@@ -186,26 +194,12 @@ UNIT_TEST(peer_changes, the_node_at_the_join_address_is_a_peer_with_the_first_me
     peer_net_join(one->net, &(struct peer_net_peer){RAFT_ID_NONE, two->address}, 1);
     CU_ASSERT(wait_for_line("connected to node node-2"));
     lab_introduce_one(two, 1, one->address);
-    bool is_callback = false;
-    for (int i = 0; i < 2000 && !is_callback; i++) {
-        lab_run(lab, 10);
-        const struct peer_link *link = peer_net_find_answered(one->net, 2);
-        is_callback = link != NULL && link->is_callback;
-    }
-    CU_ASSERT_FATAL(is_callback);
+    CU_ASSERT_FATAL(lab_run_until(lab, is_called_back, NULL));
     const struct peer_net_peer members[] = {{1, one->address}, {2, two->address}};
     peer_net_set_peers(one->net, members, 2);
     CU_ASSERT(peer_net_is_peer(one->net, 2));
     (void)close(listener);
     lab_close(lab);
-}
-
-static bool is_called_back(struct lab *in, void *context)
-{
-    (void)in;
-    (void)context;
-    const struct peer_link *link = peer_net_find_answered(one->net, 2);
-    return link != NULL && link->is_callback && link->state == PEER_LINK_UP;
 }
 
 static bool reaches_second(struct lab *in, void *context)
