@@ -222,7 +222,7 @@ enum {
     LEVEL_LATER_SEARCH = 7,
     /* Time series, and the TS commands. */
     LEVEL_TIME_SERIES = 7,
-    /* After a restorable point, the log rejects the transactions of an empty shard of 0.3.0. */
+    /* The state records that a call from version 0.3.0 has arrived without a mark. */
     LEVEL_UNMARKED_CALLS = 7,
 
     /* The highest one that this program knows. */

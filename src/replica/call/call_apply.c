@@ -455,12 +455,11 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
         locks_release(replica, lock);
         keep_answer(replica, applied, &name);
     }
-    if ((applied->entry.call.flags & CALL_IS_SHARED) != 0) { /* its origin asks for the replies */
+    const bool is_shared = (applied->entry.call.flags & CALL_IS_SHARED) != 0;
+    if (is_shared) { /* Its origin asks for the replies. */
         applied->answer.trace = slice_of(NULL, 0);
-        give_answer(replica, applied, NULL);
-    } else {
-        give_answer(replica, applied, &name);
     }
+    give_answer(replica, applied, is_shared ? NULL : &name);
 }
 
 static void apply_unlock(struct replica *replica, const struct call *call)
@@ -576,9 +575,10 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
     struct applied_call applied = {.is_own = is_own, .prng = prng};
     const struct call_header *header = &applied.entry.header;
     if (!call_entry_get(&replica->arguments, &applied.entry) || replica->work->is_ending ||
-        replica->shards->catalog == NULL || !shard_marks_check_call(replica, &applied.entry)) {
+        replica->shards->catalog == NULL) {
         return 0;
     }
+    shard_marks_apply_call(replica, &applied.entry);
     /* A group may have been another shard before it replaced this one. */
     const uint32_t own = replica->shards->state.number;
     if (shards_replacement(replica, own).generation != 0 &&

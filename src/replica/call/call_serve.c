@@ -439,7 +439,7 @@ static void propose(struct replica *replica, const struct call_header *header,
     call_entry_put_head(
         out, &(struct call_entry){.header = *header,
                                   .conditions = conditions,
-                                  .unmarked_from = lacks_mark ? caller->shard + 1 : 0,
+                                  .lacks_mark = lacks_mark,
                                   .refusal = slice_of_string(refusal == NULL ? "" : refusal)});
     size_t header_size = buf_size(out);
     if (refusal != NULL) {

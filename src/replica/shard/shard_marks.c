@@ -21,7 +21,6 @@ static struct shard_marks *marks_of_leader(struct replica *replica)
     struct shard_marks *marks = &replica->shards->marks;
     if (marks->term != replica->status.term) {
         *marks = (struct shard_marks){.applied = marks->applied,
-                                      .has_cut_point = marks->has_cut_point,
                                       .term = replica->status.term,
                                       .has_changes = true,
                                       .changed_index = replica->status.last_index};
@@ -74,61 +73,66 @@ static void append_summary(struct replica *replica)
 
 /* ---- The replicated part ---- */
 
+static bool row_needs_survey(struct replica *replica)
+{
+    return shard_store_read(replica, SHARD_MARK_ROW).size > sizeof(uint64_t);
+}
+
+static void store_row(struct replica *replica, bool needs_survey)
+{
+    struct buf bytes = {0};
+    bytes_put_u64(&bytes, replica->shards->marks.applied);
+    if (needs_survey) {
+        bytes_put_u8(&bytes, 1);
+    }
+    shard_store_row(replica, SHARD_MARK_ROW, &bytes);
+}
+
 void shard_marks_load(struct replica *replica)
 {
     struct bytes_reader reader = bytes_reader_of(shard_store_read(replica, SHARD_MARK_ROW));
     replica->shards->marks.applied = bytes_get_u64(&reader);
-    replica->shards->marks.has_cut_point = bytes_left(&reader) > 0;
     replica_note_mark(replica, replica->shards->marks.applied);
+    if (row_needs_survey(replica)) {
+        shard_unmarked_require_survey(replica);
+    }
 }
 
 void shard_marks_apply(struct replica *replica, const struct shard_step *step)
 {
     struct shard_marks *marks = &replica->shards->marks;
-    struct buf bytes = {0};
     if (step->token > marks->applied) {
         const bool begins_set = step->token >= shard_mark_next_set(marks->applied);
+        const bool cuts_point = shard_mark_step_cuts_points(step);
         marks->applied = step->token;
         replica_note_mark(replica, step->token);
-        const bool cuts_point = step->type == STEP_MARK && step->chunk != 0;
-        marks->has_cut_point |=
-            cuts_point && keyspace_level(replica->keyspace) >= LEVEL_UNMARKED_CALLS;
-        bytes_put_u64(&bytes, marks->applied);
-        if (marks->has_cut_point) {
-            bytes_put_u8(&bytes, 1);
+        store_row(replica, !cuts_point && row_needs_survey(replica));
+        if (cuts_point) {
+            shard_unmarked_note_point(replica);
         }
-        shard_store_row(replica, SHARD_MARK_ROW, &bytes);
         shard_archives_note_mark(replica, step->time_ms);
         make_summary(replica, begins_set);
     }
 }
+
+void shard_marks_apply_call(struct replica *replica, const struct call_entry *entry)
+{
+    if (!entry->lacks_mark) {
+        return;
+    }
+    shard_unmarked_require_survey(replica);
+    if (keyspace_level(replica->keyspace) >= LEVEL_UNMARKED_CALLS && !row_needs_survey(replica)) {
+        store_row(replica, true);
+    }
+}
+
+/* ---- The leader ---- */
 
 static bool is_empty(const struct shard_catalog *catalog, uint32_t shard)
 {
     return slot_set_count(&catalog->shards[shard].slots) == 0 &&
            shard_catalog_move_of(catalog, shard) == NULL;
 }
-
-bool shard_marks_check_call(const struct replica *replica, struct call_entry *entry)
-{
-    const struct shards *shards = replica->shards;
-    const uint32_t from = entry->unmarked_from - 1; /* UINT32_MAX for a call with a mark */
-    if (from >= LIMIT_SHARDS || !shards->marks.has_cut_point ||
-        (shards->catalog->shards[from].exists && !is_empty(shards->catalog, from))) {
-        return true;
-    }
-    const struct call *call = &entry->call;
-    if (call->kind == CALL_LOCK || (call->kind == CALL_RUN && call->participants.size > 0)) {
-        entry->refusal = SLICE_LITERAL(
-            "ERR this node runs version 0.3.0 and its shard has no slots, so it cannot run "
-            "transactions across shards in a cluster that has been archived. Upgrade this node, "
-            "or connect to another shard");
-    }
-    /* A decision that holds a lock is ignored instead, because a refusal would not release it. */
-    return call->kind != CALL_RUN || !call_is_decision(call);
-}
-
-/* ---- The leader ---- */
 
 static uint64_t last_in_log(const struct shard_marks *marks)
 {
@@ -187,24 +191,31 @@ static bool has_lock_of_first(const struct replica *replica)
     return record != NULL;
 }
 
-/* The tests for has_unapplied. call is NULL for any other command. */
-static bool is_lock_of_first(const struct call *call)
+/* The tests for has_unapplied. entry is NULL for a command that is no call. */
+static bool is_lock_of_first(const struct call_entry *entry)
 {
-    return call != NULL && awaits_first(call);
+    return entry != NULL && awaits_first(&entry->call);
 }
 
-static bool may_change_definitions(const struct call *call)
+static bool may_change_definitions(const struct call_entry *entry)
 {
-    return call == NULL || call->commands.size + call->effects.size > 0;
+    return entry == NULL || entry->call.commands.size + entry->call.effects.size > 0;
 }
 
-/* A mark describes the end of the log, which the leader's state may not have reached. */
-static bool has_unapplied(const struct replica *replica, bool (*matches)(const struct call *))
+static bool lacks_mark(const struct call_entry *entry)
+{
+    return entry != NULL && entry->lacks_mark;
+}
+
+/* Searches the unapplied entries after an index. A mark describes the end of the log, which the
+ * leader's state may not have reached. */
+static bool has_unapplied(const struct replica *replica, uint64_t after,
+                          bool (*matches)(const struct call_entry *))
 {
     struct command_arguments arguments = {0};
     bool is_found = false;
-    for (uint64_t i = replica->applied_index + 1; i <= replica->status.last_index && !is_found;
-         i++) {
+    for (uint64_t i = max_u64(after, replica->applied_index) + 1;
+         i <= replica->status.last_index && !is_found; i++) {
         const struct raft_entry *entry = raft_entry_at(replica->raft, i);
         struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
         struct entry_header header;
@@ -217,7 +228,7 @@ static bool has_unapplied(const struct replica *replica, bool (*matches)(const s
         while (has_batches && batch_get_header(&reader, &batch, &bytes) == RESULT_OK) {
             struct bytes_reader commands = bytes_reader_of(bytes);
             while (!is_found && batch_get_command(&commands, &arguments) == RESULT_OK) {
-                is_found = matches(call_entry_get(&arguments, &call) ? &call.call : NULL);
+                is_found = matches(call_entry_get(&arguments, &call) ? &call : NULL);
             }
         }
     }
@@ -261,12 +272,12 @@ static void describe_shards(const struct replica *replica, struct shard_mark *ma
     mark->basis = find_basis(replica);
     mark->optional = find_optional(replica);
     if (mark->shard != SHARD_FIRST) {
-        if (mark->optional != 0 && has_unapplied(replica, is_lock_of_first)) {
+        if (mark->optional != 0 && has_unapplied(replica, 0, is_lock_of_first)) {
             mark->optional = 0;
         }
         return;
     }
-    if (mark->basis != 0 && has_unapplied(replica, may_change_definitions)) {
+    if (mark->basis != 0 && has_unapplied(replica, 0, may_change_definitions)) {
         mark->basis = 0;
     }
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
@@ -300,17 +311,23 @@ static bool all_follow_marks(const struct replica *replica)
     return shard_identity_heard_at_level_5(replica);
 }
 
-bool shard_marks_refuse(const struct replica *replica, const struct shard_message *message)
+static bool follows_unmarked_call(struct replica *replica)
 {
-    const bool lacks_mark = message->sent_ms == 0; /* 0.3.0 sends no time and no mark. */
-    return message->type == SHARD_MESSAGE_CALLS && lacks_mark && replica->highest_mark > 0 &&
-           all_follow_marks(replica);
+    struct shard_marks *marks = &replica->shards->marks;
+    if (!shard_unmarked_allow_points(replica, last_in_log(marks)) ||
+        (replica->shards->catalog != NULL &&
+         has_unapplied(replica, marks->searched_index, lacks_mark))) {
+        return true;
+    }
+    marks->searched_index = replica->status.last_index;
+    return false;
 }
 
 static bool append(struct replica *replica, uint64_t number)
 {
     struct shard_marks *marks = &replica->shards->marks;
-    const bool is_point = knows_log(replica) && all_follow_marks(replica);
+    const bool is_point =
+        knows_log(replica) && all_follow_marks(replica) && !follows_unmarked_call(replica);
     struct shard_mark mark = {.number = number,
                               .previous = is_point ? last_in_log(marks) : 0,
                               .applied_index = replica->applied_index};
@@ -412,8 +429,10 @@ static bool is_last_mark_outdated(struct replica *replica)
 
 void shard_marks_turn(struct replica *replica)
 {
-    if (replica->highest_mark + replica->shards->archives.count == 0 ||
-        !shards_is_leading(replica) || shard_cut_holds_log(replica) ||
+    const bool leads_marks =
+        replica->highest_mark + replica->shards->archives.count > 0 && shards_is_leading(replica);
+    shard_unmarked_turn(replica, leads_marks);
+    if (!leads_marks || shard_cut_holds_log(replica) ||
         keyspace_level(replica->keyspace) < LEVEL_ARCHIVE || !shard_marks_admit(replica)) {
         return;
     }

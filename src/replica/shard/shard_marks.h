@@ -26,12 +26,10 @@
  * 0 as its home does not call shard 0 optional.
  * - Stored replies of numbered writes without keys. Such a point may lack them.
  *
- * A shard of version 0.3.0 passes on no marks. No point forms while it has slots, but points can
- * form once it is empty or removed. A log then rejects its locks and decisions if has_cut_point is
- * set, so that no point contains only a part of one of its transactions.
+ * Version 0.3.0 passes on no marks. shard_unmarked.h explains how points remain consistent.
  *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log. A byte with the
- * value 1 follows it if has_cut_point is set.
+ * value 1 follows it if no mark has cut a point since the last unmarked call.
  *
  * No point forms while a shard with slots is down, or while a shard is joining. For a full set, one
  * node of each shard saves the state before the same mark, so the snapshots hold nothing that the
@@ -44,12 +42,9 @@
 
 struct call_entry;
 struct replica;
-struct shard_message;
 
 struct shard_marks {
     uint64_t applied;
-    /* Whether this log has applied a mark that cuts a point, at LEVEL_UNMARKED_CALLS or above. */
-    bool has_cut_point;
     /* Of a leader, in term. */
     uint64_t term;
     uint64_t appended;
@@ -62,6 +57,7 @@ struct shard_marks {
     bool has_changes;        /* that no point contains yet */
     bool wants_set;          /* the next mark that it begins is that of a full set */
     uint64_t changed_index;  /* of the last mark that follows changes */
+    uint64_t searched_index; /* No unapplied entry up to this one has an unmarked call. */
     uint32_t quiet_marks;    /* that may still pass without a summary */
 };
 
@@ -81,20 +77,13 @@ void shard_marks_note_step(struct replica *replica, const struct shard_step *ste
 /* Has a leader begin a mark although nothing has changed, so that a new snapshot gets a point. */
 void shard_marks_request(struct replica *replica, bool is_for_set);
 
-/* Checks each call as it is applied. A lock or decision from an empty or removed shard of 0.3.0 may
- * get a refusal in the entry. If this returns false, the caller must ignore the call, and the
- * transaction is aborted when its locks time out. */
-bool shard_marks_check_call(const struct replica *replica, struct call_entry *entry);
+/* Call this for each call that the node applies. */
+void shard_marks_apply_call(struct replica *replica, const struct call_entry *entry);
 
 /* ---- For the other files of this directory ---- */
 
 /* Whether this node leads, and may have changes that no applied mark follows. */
 bool shard_marks_are_pending(const struct replica *replica);
-
-/* Whether a message has to be dropped, because it has calls from version 0.3.0 while points can
- * form. This check is needed because shard_marks_check_call protects only the points that were
- * cut at LEVEL_UNMARKED_CALLS or above. */
-bool shard_marks_refuse(const struct replica *replica, const struct shard_message *message);
 
 void shard_marks_load(struct replica *replica);
 void shard_marks_apply(struct replica *replica, const struct shard_step *step);

@@ -205,7 +205,7 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
         return;
     }
     shard_lag_note_arrival(replica, message, true);
-    if (message->type == SHARD_MESSAGE_LAG || shard_marks_refuse(replica, message)) {
+    if (message->type == SHARD_MESSAGE_LAG) {
         return;
     }
     if (!is_from_member(shards, message)) {

@@ -4,7 +4,7 @@
 void call_entry_put_head(struct buf *out, const struct call_entry *entry)
 {
     call_header_put(out, &entry->header);
-    bytes_put_varint(out, (uint64_t)entry->unmarked_from << 32 | entry->conditions);
+    bytes_put_varint(out, (uint64_t)entry->lacks_mark << 32 | entry->conditions);
     buf_append_slice(out, entry->refusal);
 }
 
@@ -17,7 +17,7 @@ bool call_entry_get(const struct command_arguments *arguments, struct call_entry
     call_header_get(&reader, &out->header);
     const uint64_t bits = bytes_get_varint(&reader);
     out->conditions = (uint32_t)bits;
-    out->unmarked_from = (uint32_t)(bits >> 32);
+    out->lacks_mark = bits >> 32 != 0;
     out->refusal = bytes_get_bytes(&reader, bytes_left(&reader));
     out->bytes = arguments->slices[2];
     return !reader.bad && call_decode(out->bytes, &out->call);

@@ -2,7 +2,8 @@
  *
  * The command has the name CALL_ENTRY_NAME and two arguments. The first, its head, has the
  * call_header, a varint, and the refusal up to the end. The second is the call. The varint has the
- * conditions in its low 32 bits, and above them unmarked_from, which versions before 0.6.0 ignore.
+ * conditions in its low 32 bits, and lacks_mark in the next bit, which versions before 0.6.0
+ * ignore.
  */
 #ifndef QUORUM_WIRE_SHARD_CALL_ENTRY_H
 #define QUORUM_WIRE_SHARD_CALL_ENTRY_H
@@ -21,8 +22,7 @@ enum { CALL_ENTRY_IS_DEFERRED = 1 };
 struct call_entry {
     struct call_header header;
     uint32_t conditions; /* BATCH_IS_FULL and others, on the node that has proposed it */
-    /* If the call has arrived without a mark (shard_mark.h), the origin's shard plus 1; else 0. */
-    uint32_t unmarked_from;
+    bool lacks_mark; /* The call comes from version 0.3.0, which sends no marks (shard_mark.h). */
     struct slice refusal; /* the error by which that node refuses the call; empty: it does not */
     struct slice bytes;   /* of the call */
     struct call call;

@@ -52,6 +52,12 @@ static inline bool shard_mark_cuts(const struct shard_mark *mark, uint64_t point
     return mark->previous != 0 && mark->previous < point && point <= mark->number;
 }
 
+/* Whether a step of any type is a mark that cuts at least one point. */
+static inline bool shard_mark_step_cuts_points(const struct shard_step *step)
+{
+    return step->type == STEP_MARK && step->chunk != 0;
+}
+
 /* An archiver has the marks jump to the next multiple of this number. The snapshots of a full set
  * are taken at that point (replica/snapshot/snapshot.h). */
 enum { SHARD_MARK_SET_STEP = 1 << 16 };

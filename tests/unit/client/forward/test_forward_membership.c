@@ -3,9 +3,7 @@
 #include <string.h>
 
 #include "lib/unit.h"
-#include "replica/replica_internal.h"
 #include "replica/service.h"
-#include "replica/shard/shards_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
 /* They would seem to succeed for all shards. */
@@ -297,99 +295,5 @@ UNIT_TEST(forward_membership, the_first_call_to_the_successor_of_a_removed_shard
     shard_lab_run(500);
     CU_ASSERT(calls_answer(open) != NULL && calls_answer(open)->outcome == CALL_DONE);
     calls_close(open);
-    shard_lab_close();
-}
-
-static void start_archive(void)
-{
-    for (uint32_t site = 0; site < 3; site++) {
-        shard_lab_expect(site, "QUORUM BACKUP ARCHIVED 1 1 0 0 0", ":1");
-    }
-    shard_lab_run(3000);
-}
-
-/* Version 0.3.0 passes on no marks. A restorable point could therefore contain the share of such a
- * transaction, but not its decision. */
-UNIT_TEST(forward_membership, a_removed_shard_of_0_3_0_commits_nothing_while_an_archive_exists)
-{
-    for (int has_archive = 0; has_archive <= 1; has_archive++) {
-        open_with_drained_shard();
-        struct lab_client *client = shard_lab_client(2);
-        if (has_archive) {
-            start_archive();
-        }
-        forward_lab_lose_calls(2, ~0u);
-        (void)forward_lab_say(client, "MSET b 1 c 1");
-        remove_shard();
-        shard_lab.has_old_links = true;
-        forward_lab_heal();
-        shard_lab_run(2000);
-        shard_lab.has_old_links = false;
-        forward_lab_lose_calls(2, ~0u);
-        forward_lab_expect(shard_lab_client(0), "EXISTS b c", has_archive ? ":0" : ":2");
-        shard_lab_close();
-    }
-}
-
-/* Shard 2 sends calls without marks. Their receivers know of no mark, like lagging followers. */
-static void run_with_unmarked_calls(void)
-{
-    shard_lab.has_old_links = true;
-    forward_lab_heal();
-    for (uint32_t ms = 0; ms < 2000; ms++) {
-        shard_lab_leader(0)->replica->highest_mark = shard_lab_leader(1)->replica->highest_mark = 0;
-        shard_lab_run(1);
-    }
-    shard_lab.has_old_links = false;
-    forward_lab_lose_calls(2, ~0u);
-}
-
-UNIT_TEST(forward_membership, the_log_refuses_an_unmarked_lock_of_an_empty_shard_after_a_point)
-{
-    open_with_drained_shard();
-    start_archive();
-    forward_lab_lose_calls(2, ~0u);
-    (void)forward_lab_say(shard_lab_client(2), "MSET b 1 c 1");
-    run_with_unmarked_calls();
-    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(shard_lab_client(2), 0), "Upgrade this node"));
-    forward_lab_expect(shard_lab_client(0), "EXISTS b c", ":0");
-    shard_lab_close();
-}
-
-/* The home has a lock of its own only for the second command. */
-UNIT_TEST(forward_membership, the_log_rejects_an_unmarked_decision_after_a_point_and_a_restart)
-{
-    const char *const commands[] = {"MSET b 1 c 1", "MSETNX b 1 c 1"};
-    for (uint32_t i = 0; i < 2; i++) {
-        open_with_drained_shard();
-        start_archive();
-        shard_lab_expect(0, "SAVE", "+OK");
-        struct lab_node *home = shard_lab_leader(0);
-        lab_crash(home);
-        lab_start(home);
-        CU_ASSERT(home->replica->shards->marks.has_cut_point);
-        shard_lab_run(2000);
-        struct lab_client *client = forward_lab_exclusive_client(2);
-        forward_lab_lose_calls(2, 1u << CALL_RUN);
-        (void)forward_lab_say(client, commands[i]);
-        forward_lab_run_to_lock(1);
-        shard_lab_run(20);
-        CU_ASSERT_EQUAL(forward_lab_figures().locks, 1 + i);
-        remove_shard();
-        run_with_unmarked_calls();
-        forward_lab_expect(shard_lab_client(0), "EXISTS b c", ":0");
-        shard_lab_close();
-    }
-}
-
-/* No point can form without the marks of such a shard, so its transactions do no harm. */
-UNIT_TEST(forward_membership, the_log_accepts_the_unmarked_transactions_of_a_shard_with_slots)
-{
-    forward_lab_open(1);
-    start_archive();
-    forward_lab_lose_calls(2, ~0u);
-    (void)forward_lab_say(shard_lab_client(2), "MSET b 1 c 1");
-    run_with_unmarked_calls();
-    forward_lab_expect(shard_lab_client(0), "EXISTS b c", ":2");
     shard_lab_close();
 }
