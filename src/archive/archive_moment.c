@@ -147,8 +147,8 @@ static bool search_log(const struct archive_moment *moment, struct log_search *o
             break;
         }
     }
-    /* If the log breaks off after a step back, the next point shows whether the clock can have
-     * reached the time again in the missing part. */
+    /* The log may end early after the clock was set back. If the next point is not later than
+     * until_ms, the clock has not passed until_ms again in the missing part. */
     const bool is_bounded = out->count > 0 && moment->after.point.number != 0 &&
                             moment->after.point.clock_ms <= moment->until_ms;
     if (step == ARCHIVE_LOG_END && !is_bounded) {

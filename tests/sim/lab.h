@@ -50,7 +50,7 @@ struct lab_node {
     uint64_t heavy_ms;          /* so long it takes to apply the entry at lab.heavy_index */
     uint64_t applied_before;    /* this turn */
     bool is_ending_turn;    /* Only then does that entry take time, or the clock would jump back. */
-    uint64_t noted_index;   /* its applied index at the end of the last turn */
+    uint64_t noted_index;   /* The node's applied index when its last turn ended. */
     uint64_t applied_ms;    /* when it last worked on an entry, or saved values to make room */
     uint64_t busy_until_ms; /* with that, and paused; 0: it is not */
     uint64_t paused_ms;     /* in all */

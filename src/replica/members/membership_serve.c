@@ -141,13 +141,12 @@ static void report_join(struct replica *replica, const struct peer_change *chang
     if (!is_passing && !is_said) {
         membership->refused_joiner = member->id;
         membership->refused_why = result;
-        logger_log(
-            LOGGER_WARNING, "%s at %s asked to join the cluster, but cannot be added: %s",
-            member->name, member->raft_address,
-            result != RESULT_EXISTS
-                ? result_text(result)
-                : "a member already has the same ID with other addresses, or one of the same "
-                  "addresses. To replace that member, run quorumctl remove");
+        logger_log(LOGGER_WARNING, "%s at %s asked to join the cluster, but cannot be added: %s",
+                   member->name, member->raft_address,
+                   result != RESULT_EXISTS ? result_text(result)
+                                           : "a member has this ID at other addresses, or already "
+                                             "uses one of these addresses. To replace that member, "
+                                             "run quorumctl remove");
     }
 }
 

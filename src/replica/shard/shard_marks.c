@@ -128,12 +128,6 @@ void shard_marks_apply_call(struct replica *replica, const struct call_entry *en
 
 /* ---- The leader ---- */
 
-static bool is_empty(const struct shard_catalog *catalog, uint32_t shard)
-{
-    return slot_set_count(&catalog->shards[shard].slots) == 0 &&
-           shard_catalog_move_of(catalog, shard) == NULL;
-}
-
 static uint64_t last_in_log(const struct shard_marks *marks)
 {
     return max_u64(marks->applied, marks->appended);
@@ -170,7 +164,8 @@ static uint64_t find_basis(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
     return knows_catalog(replica) && keyspace_level(replica->keyspace) >= LEVEL_RECEIPTS &&
-                   is_empty(shards->catalog, SHARD_FIRST) && !catalog_has_conflict(replica)
+                   shard_catalog_is_empty(shards->catalog, SHARD_FIRST) &&
+                   !catalog_has_conflict(replica)
                ? hash_mix(shards->state.definitions, shards->catalog->last_move) >> 1 | 1
                : 0;
 }
@@ -246,8 +241,8 @@ static uint64_t find_optional(const struct replica *replica)
         return 0;
     }
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
-        const bool is_optional =
-            i != own && shards->catalog->shards[i].exists && is_empty(shards->catalog, i);
+        const bool is_optional = i != own && shards->catalog->shards[i].exists &&
+                                 shard_catalog_is_empty(shards->catalog, i);
         optional |= (uint64_t)is_optional << i;
     }
     if (own != SHARD_FIRST) {
@@ -304,7 +299,7 @@ static bool all_follow_marks(const struct replica *replica)
     const struct shard_catalog *catalog = replica->shards->catalog;
     for (uint32_t i = 0; catalog != NULL && i < LIMIT_SHARDS; i++) {
         if (catalog->shards[i].exists && !shard_identity_is_at_level_5(replica, i) &&
-            !(knows_catalog(replica) && is_empty(catalog, i))) {
+            !(knows_catalog(replica) && shard_catalog_is_empty(catalog, i))) {
             return false;
         }
     }
@@ -365,7 +360,7 @@ bool shard_marks_admit(struct replica *replica)
     /* A mark that cuts no point would leave a gap for all the time in which the shard was down. */
     if (replica->applied_term != replica->status.term &&
         replica->shards->state.standing == SHARD_MEMBER &&
-        is_empty(replica->shards->catalog, replica->shards->state.number)) {
+        shard_catalog_is_empty(replica->shards->catalog, replica->shards->state.number)) {
         return false;
     }
     return append(replica, replica->highest_mark);

@@ -29,7 +29,8 @@
  * Version 0.3.0 passes on no marks. shard_unmarked.h explains how points remain consistent.
  *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log. A byte with the
- * value 1 follows it if no mark has cut a point since the last unmarked call.
+ * value 1 follows it from an unmarked call (shard_unmarked.h) until the next mark that cuts a
+ * point.
  *
  * No point forms while a shard with slots is down, or while a shard is joining. For a full set, one
  * node of each shard saves the state before the same mark, so the snapshots hold nothing that the

@@ -26,41 +26,29 @@ static void close_read(struct shard_unmarked *survey)
     survey->read = NULL;
 }
 
-static void begin_survey(struct replica *replica, struct shard_unmarked *survey)
+/* Shard 0 can be the home of a transaction even without slots. */
+static uint32_t find_unread(const struct replica *replica)
 {
-    const struct shard_state *state = &replica->shards->state;
-    close_read(survey);
-    survey->is_outdated = false;
-    survey->has_read_first = state->number == SHARD_FIRST;
-    slot_set_add_range(&survey->unread, (struct slot_range){0, HASH_SLOTS - 1});
-    slot_set_remove(&survey->unread, &state->owned);
+    const struct shards *shards = replica->shards;
+    for (uint32_t i = 0; shards->state.standing == SHARD_MEMBER && i < LIMIT_SHARDS; i++) {
+        if (i != shards->state.number && shards->catalog->shards[i].exists &&
+            (shards->unmarked.answered >> i & 1) == 0 &&
+            (i == SHARD_FIRST || !shard_catalog_is_empty(shards->catalog, i))) {
+            return i;
+        }
+    }
+    return SHARD_NONE;
 }
 
-/* The answer lists the shard's slots, because this node's catalog may be out of date. */
-static void take_answer(struct shard_unmarked *survey, const struct call_answer *answer)
+/* An older catalog may lack a shard that took part in the transaction. */
+static bool has_newest_catalog(const struct replica *replica)
 {
-    struct bytes_reader reader = bytes_reader_of(answer->slots);
-    struct slot_set slots;
-    slot_set_decode(&reader, &slots);
-    if (answer->outcome != CALL_DONE || reader.bad) {
-        return;
+    const struct shards *shards = replica->shards;
+    if (shards->state.standing != SHARD_MEMBER || shards->state.number == SHARD_FIRST) {
+        return true;
     }
-    if (!survey->has_read_first || slot_set_overlaps(&survey->unread, &slots)) {
-        survey->due_ms = 0;
-    }
-    survey->has_read_first = true;
-    slot_set_remove(&survey->unread, &slots);
-}
-
-static void read_shard(struct replica *replica, struct shard_unmarked *survey, uint32_t shard)
-{
-    if (replica->now_ms >= survey->due_ms && shard != SHARD_NONE) {
-        survey->read = calls_open(replica, shard, true, NULL);
-        survey->due_ms = replica->now_ms + SHARD_RESEND_MS;
-        calls_send(replica, survey->read,
-                   &(struct call){.kind = CALL_READ, .flags = CALL_CLAIMS_ALL},
-                   replica->now_ms + SHARD_RETRY_MS);
-    }
+    const struct shard_status *first = shards_status(replica, SHARD_FIRST);
+    return first != NULL && first->catalog_version <= shards->catalog->version;
 }
 
 void shard_unmarked_turn(struct replica *replica, bool is_wanted)
@@ -71,22 +59,27 @@ void shard_unmarked_turn(struct replica *replica, bool is_wanted)
         return;
     }
     if (survey->is_outdated) {
-        begin_survey(replica, survey);
-    }
-    if (survey->read != NULL) {
-        if (calls_answer(survey->read) == NULL) {
-            return;
-        }
-        take_answer(survey, calls_answer(survey->read));
         close_read(survey);
+        survey->is_outdated = false;
+        survey->answered = 0;
     }
-    struct slot_range range;
-    if (!survey->has_read_first) {
-        read_shard(replica, survey, SHARD_FIRST);
-    } else if (calls_are_needed(replica) && slot_set_next_range(&survey->unread, 0, &range)) {
-        read_shard(replica, survey, calls_find_owner(replica, range.first));
-    } else {
+    const struct call_answer *answer = calls_answer(survey->read);
+    if (survey->read != NULL && answer == NULL) {
+        return;
+    }
+    if (answer != NULL && answer->outcome == CALL_DONE) {
+        survey->answered |= UINT64_C(1) << calls_shard(survey->read);
+        survey->due_ms = 0;
+    }
+    close_read(survey);
+    const uint32_t shard = find_unread(replica);
+    if (shard == SHARD_NONE && has_newest_catalog(replica)) {
         survey->is_needed = false;
         survey->last_mark = replica->highest_mark;
+    } else if (shard != SHARD_NONE && replica->now_ms >= survey->due_ms) {
+        survey->read = calls_open(replica, shard, true, NULL);
+        survey->due_ms = replica->now_ms + SHARD_RESEND_MS;
+        calls_send(replica, survey->read, &(struct call){.kind = CALL_READ},
+                   replica->now_ms + SHARD_RETRY_MS);
     }
 }

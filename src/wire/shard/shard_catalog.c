@@ -229,6 +229,12 @@ const struct catalog_move *shard_catalog_move_of(const struct shard_catalog *cat
     return NULL;
 }
 
+bool shard_catalog_is_empty(const struct shard_catalog *catalog, uint32_t shard)
+{
+    return slot_set_count(&catalog->shards[shard].slots) == 0 &&
+           shard_catalog_move_of(catalog, shard) == NULL;
+}
+
 const struct catalog_answer *shard_catalog_answer(const struct shard_catalog *catalog,
                                                   uint64_t request)
 {

@@ -116,6 +116,9 @@ void shard_catalog_remove(struct shard_catalog *catalog, uint32_t shard);
 const struct catalog_move *shard_catalog_move_of(const struct shard_catalog *catalog,
                                                  uint32_t shard);
 
+/* Whether a shard has no slots, and takes part in no move. */
+bool shard_catalog_is_empty(const struct shard_catalog *catalog, uint32_t shard);
+
 /* NULL: there is none yet. */
 const struct catalog_answer *shard_catalog_answer(const struct shard_catalog *catalog,
                                                   uint64_t request);

@@ -341,7 +341,7 @@ static void note_point_31(void *context, const struct timed_point *point,
     *(bool *)context |= point->point.number == 31;
 }
 
-/* The manifest with point 30 is listed last, so no names show that the time goes back after it. */
+/* Point 30's manifest is listed last, so the file names hide that the time goes back after it. */
 UNIT_TEST(archive_point, a_walk_finds_a_time_that_goes_back_within_a_late_manifest)
 {
     struct sim_store store;
