@@ -328,13 +328,19 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
 }
 
 /* The log of a new archive begins a moment before its first snapshots. A restarted archiver may
- * read on from any snapshot, also from one that the first point does not use. */
+ * read on from any snapshot, also from one that the first point does not use. A suspended
+ * archiver may still publish an earlier set that needs the trimmed log, so the note comes first. */
 static bool trim_first_set(struct archive *archive)
 {
     struct archive_object set;
     struct archive_point point = {.count = 0};
+    bool is_noted = false;
     bool is_done = archive_set_find_oldest(archive, &set) &&
                    (set.key == 0 || archive_set_load(archive, &set, &point));
+    if (is_done && set.key != 0 && point.previous == 0) {
+        is_done = archive_find_note(archive, ARCHIVE_KEPT, &set, &is_noted) &&
+                  (is_noted || note_kept(archive, &point));
+    }
     for (uint32_t i = 0; i < point.count && point.previous == 0 && is_done; i++) {
         const struct archive_part *part = &point.parts[i];
         uint64_t end;

@@ -98,6 +98,26 @@ UNIT_TEST(archive_retention, a_late_upload_cannot_revive_a_set_that_was_deleted_
     end();
 }
 
+UNIT_TEST(archive_retention, a_late_upload_adds_no_set_whose_log_was_trimmed_from_a_new_archive)
+{
+    struct archive_object oldest;
+    struct archive_kept kept;
+    begin();
+    put_segment(0, 1, 20, 1);
+    put_set(2, 12);
+    struct archive_point first;
+    const struct archive_tree manifests = archive_tree_of(&archive, ARCHIVE_SETS, NULL);
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) &&
+              archive_set_load(&archive, &oldest, &first));
+    first.previous = 0;
+    CU_ASSERT(archive_tree_delete(&manifests, 3, UINT64_MAX) && archive_set_put(&archive, &first));
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept) && kept.from_ms == 0);
+    expect_stop(2, 2, ARCHIVE_LOG_FAILED);
+    put_set(1, 2);
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
+    end();
+}
+
 UNIT_TEST(archive_retention, an_older_set_stays_while_the_kept_one_lacks_its_log)
 {
     const struct archive_keep one = {1, 1};
