@@ -1,8 +1,6 @@
 /* archiver_resume.c -- see archiver_resume.h. */
 #include "archive/archiver_resume.h"
 
-#include <string.h>
-
 #include "archive/archive_log.h"
 #include "archive/archive_snapshot.h"
 #include "base/mem.h"
@@ -68,23 +66,20 @@ uint64_t resume_begin_track(struct track *track, const struct archive_point *pub
 }
 
 /* A suspended archiver may upload a snapshot after retention has deleted the log that follows it.
- * A group that is missing from the newest point would resume from that snapshot and find no log. */
-static bool skip_late_snapshots(struct archive *archive, struct track *track)
+ * That matters if the group would resume from it, because it is missing from the newest point, or
+ * if it would displace the next snapshot. */
+static bool skip_late_snapshot(struct archive *archive, struct track *track,
+                               const struct archive_object *next)
 {
-    while (track->cut == 0 && track->snapshots_count > 1 &&
-           track->snapshots[0].key < track->durable) {
-        struct archive_log_listing listing = {.after_index = track->snapshots[0].key,
-                                              .last_index = track->snapshots[0].key + 1};
-        if (archive_log_check_listing(archive, &track->group, &listing)) {
-            break;
-        }
-        if (!archive_is_damaged(archive)) {
-            return false;
-        }
-        memmove(track->snapshots, track->snapshots + 1,
-                --track->snapshots_count * sizeof(*track->snapshots));
+    const struct archive_object *first = &track->snapshots[0];
+    struct archive_log_listing listing = {.after_index = first->key, .last_index = first->key + 1};
+    if (track->snapshots_count != 1 || first->key >= track->durable ||
+        (track->cut != 0 && next->detail >= first->detail) ||
+        archive_log_check_listing(archive, &track->group, &listing)) {
+        return true;
     }
-    return true;
+    track->snapshots_count = 0;
+    return archive_is_damaged(archive);
 }
 
 bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_t oldest_set)
@@ -96,14 +91,20 @@ bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_
     struct archive_object object;
     archive_cursor_begin(&cursor, &snapshots, track->start);
     while (archive_cursor_next(&cursor, &object)) {
-        if (object.detail >= oldest_set) {
+        if (object.detail < oldest_set) {
+            continue;
+        }
+        if (!skip_late_snapshot(archive, track, &object)) {
+            return false;
+        }
+        /* After two archivers, a later snapshot may belong to an earlier set. No point can use it
+         * once the newer set is complete. */
+        const struct archive_object *last = track_newest_snapshot(track);
+        if (last == NULL || object.detail >= last->detail) {
             track_add_snapshot(track, &object);
-            /* After two archivers, a later snapshot may belong to an earlier set. No point can use
-             * it once the newer set is complete. */
-            oldest_set = object.detail;
         }
     }
-    if (cursor.has_failed || !skip_late_snapshots(archive, track)) {
+    if (cursor.has_failed) {
         return false;
     }
     const struct archive_object *newest = track_newest_snapshot(track);

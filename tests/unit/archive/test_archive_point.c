@@ -286,6 +286,9 @@ UNIT_TEST(archive_point, a_restart_continues_with_the_newest_set_of_two_archiver
     struct sim_store store;
     struct archive archive = sim_store_init(&store, NULL);
     struct track track = {.durable = 30};
+    const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &track.group);
+    CU_ASSERT(archive_tree_put(&log, &(struct archive_object){.key = 30, .detail = 11},
+                               SLICE_LITERAL("x")));
     for (uint64_t i = 0; i < 2; i++) {
         const struct archive_snapshot snapshot = {.index = 10 + 10 * i, .set = 9 - i};
         CU_ASSERT_FATAL(archive_snapshot_put(&archive, &track.group, &snapshot));
@@ -352,5 +355,23 @@ UNIT_TEST(archive_point, a_walk_finds_a_time_that_goes_back_within_a_late_manife
     CU_ASSERT(archive_timeline_walk(
         &(struct archive_walk){&archive, 3324, 2188, note_point_31, &is_found}));
     CU_ASSERT(is_found);
+    sim_store_deinit(&store);
+}
+
+/* A suspended archiver has uploaded snapshot 10 after its standby trimmed the log up to 20. */
+UNIT_TEST(archive_point, a_late_snapshot_without_a_log_displaces_no_snapshot_of_an_earlier_set)
+{
+    struct sim_store store;
+    struct archive archive = sim_store_init(&store, NULL);
+    struct track track = {.durable = 30, .cut = 25};
+    const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &track.group);
+    CU_ASSERT(archive_tree_put(&log, &(struct archive_object){.key = 30, .detail = 21},
+                               SLICE_LITERAL("x")));
+    for (uint64_t i = 0; i < 2; i++) {
+        const struct archive_snapshot snapshot = {.index = 10 + 10 * i, .set = 9 - i};
+        CU_ASSERT_FATAL(archive_snapshot_put(&archive, &track.group, &snapshot));
+    }
+    CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
+    CU_ASSERT(track.snapshots_count == 1 && track.snapshots[0].key == 20);
     sim_store_deinit(&store);
 }

@@ -154,3 +154,23 @@ UNIT_TEST(forward_confined, a_pop_that_has_queued_is_woken_and_redirected_like_a
     EXPECT_TEXT(lab_client_hear(local, 100), "-WRONGSHARD slot 7365...");
     forward_lab_close();
 }
+
+/* The push wakes the client, but a lock reaches the log before its pop. */
+UNIT_TEST(forward_confined, a_woken_pop_that_meets_a_lock_keeps_waiting)
+{
+    forward_lab_open(1);
+    struct lab_client *local = shard_lab_client(1);
+    struct lab_node *node = shard_lab_leader(1);
+    forward_lab_expect(local, "CLIENT ROUTING SHARD", "+OK");
+    (void)forward_lab_say(local, "BLPOP {c}list 0");
+    shard_lab_run(100);
+    lab_disk_stall(&node->disk, node->lab->now_ms, 50);
+    (void)forward_lab_say(shard_lab_client(0), "RPUSH {c}list x");
+    shard_lab_run(10);
+    forward_lab_expect(forward_lab_exclusive_client(2), "DEL a {c}list", ":1");
+    EXPECT_TEXT(lab_client_hear(local, 200), "");
+    (void)forward_lab_ask(shard_lab_client(0), "RPUSH {c}list y");
+    EXPECT_TEXT(lab_client_hear(local, 200), "*2\r\n$7\r\n{c}list\r\n$1\r\ny\r\n");
+    forward_lab_expect(local, "INCR c", ":1");
+    forward_lab_close();
+}
