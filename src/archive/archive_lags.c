@@ -90,7 +90,10 @@ static void end_lag(struct archive_lags *lags, struct shard_lag *lag, bool has_c
 static void add_lags(struct archive_lags *lags, const struct archive_leg *leg,
                      const struct timed_point *point, const struct timed_point *later)
 {
-    const struct time_range times = {leg->from_ms, end_of(leg)};
+    /* If a lagging shard's clock steps forward, times before the point can select it too. */
+    const struct time_range times = {
+        leg->step_ms > 0 ? earlier_of(leg->from_ms, leg->to_ms - leg->span_ms) : leg->from_ms,
+        end_of(leg)};
     const uint64_t punctual = timed_point_punctual_shards(later);
     /* A reused part does not show how far the log of shard 0 has come. */
     int64_t passed_ms = archive_point_reuses_first(&later->point) ? 0 : later->earliest_ms;

@@ -240,7 +240,8 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
     if (hit->changed > first.index &&
         (group->number != SHARD_FIRST || hit->changed > moment->index)) {
         out->shards |= UINT64_C(1) << group->number;
-        out->follows_step |= log_time_step(first.offset_ms, hit->offset_ms) < 0;
+        out->follows_step |=
+            entries.has_step_back && log_time_step(first.offset_ms, hit->offset_ms) < 0;
         out->groups[group->number] = group->id;
         out->hits[group->number] = *hit;
     }

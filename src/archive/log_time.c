@@ -143,6 +143,7 @@ static void cross_step(struct log_search *search, const struct log_time *time)
         search->skip_ms = step_ms;
     }
     search->has_hit = is_after;
+    search->has_step_back |= step_ms < 0;
 }
 
 void log_search_advance(struct log_search *search, const struct log_time *time)

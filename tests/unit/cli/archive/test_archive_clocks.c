@@ -531,3 +531,33 @@ UNIT_TEST(archive_clocks, a_log_that_is_lost_after_a_step_back_leaves_the_last_p
     CU_ASSERT_FALSE(is_refused(points[2].clock_ms));
     end();
 }
+
+UNIT_TEST(archive_clocks, small_corrections_do_not_add_up_to_a_step_back)
+{
+    begin();
+    has_writes = true;
+    for (int64_t i = 0; i < 3; i++) {
+        shards[1].clock_error_ms = -400 * i;
+        run_shards(SHARDS, 1);
+    }
+    put_logs();
+    const int64_t time_ms = points[0].clock_ms + 900;
+    CU_ASSERT_FALSE(is_listed(list_times(), "  ambiguous", time_ms));
+    CU_ASSERT_FALSE(is_refused(time_ms));
+    end();
+}
+
+/* The step makes times before the first point select it. They are listed after shard 1 leaves. */
+UNIT_TEST(archive_clocks, times_lists_a_lag_before_the_point_that_precedes_a_step_forward)
+{
+    static const int64_t stamp_errors_ms[] = {-2700, -2100, -3100, -3100};
+    begin();
+    has_writes = true;
+    for (int i = 0; i < 4; i++) {
+        shards[0].stamp_error_ms = stamp_errors_ms[i];
+        shards[0].clock_error_ms = stamp_errors_ms[i] + (i > 0 ? 800 : 0);
+        run_shards(SHARDS, 1);
+    }
+    points[2].count = points[3].count = 1;
+    expect_ambiguous(points[0].clock_ms - 300);
+}
