@@ -3,7 +3,6 @@
 
 #include "base/assert.h"
 #include "client/auth/identity.h"
-#include "client/blocking/blocked.h"
 #include "client/forward/forward_events.h"
 #include "client/node_commands.h"
 #include "client/numbering.h"
@@ -265,10 +264,9 @@ void forward_push(struct session *session, const struct admitted *given,
 bool forward_takes_over(struct session *session, const struct command_context *run,
                         const struct waiter *waiter, size_t reply_start)
 {
-    /* A parked client repeats its own try, and its wait does not end through this queue. */
     if (!run->has_escaped || session->requests_count != 1 || run->reply != &session->reply ||
-        forward_is_on(session) || waiter->may_block || blocked_is_parked(session) ||
-        waiter->selects || session->numbering->is_on || session->debug_mode != SESSION_DEBUG_NO ||
+        forward_is_on(session) || waiter->may_block || waiter->selects ||
+        session->numbering->is_on || session->debug_mode != SESSION_DEBUG_NO ||
         !reply_is_error(request_reply(&(struct completion){.run = run, .reply_start = reply_start}),
                         "TRYAGAIN") ||
         !met_locks_may_queue_again(session, run)) {

@@ -94,7 +94,7 @@ void shard_marks_load(struct replica *replica)
     replica->shards->marks.applied = bytes_get_u64(&reader);
     replica_note_mark(replica, replica->shards->marks.applied);
     if (row_needs_survey(replica)) {
-        shard_unmarked_require_survey(replica);
+        mark_survey_require(replica);
     }
 }
 
@@ -108,7 +108,7 @@ void shard_marks_apply(struct replica *replica, const struct shard_step *step)
         replica_note_mark(replica, step->token);
         store_row(replica, !cuts_point && row_needs_survey(replica));
         if (cuts_point) {
-            shard_unmarked_note_point(replica);
+            mark_survey_note_point(replica);
         }
         shard_archives_note_mark(replica, step->time_ms);
         make_summary(replica, begins_set);
@@ -120,7 +120,7 @@ void shard_marks_apply_call(struct replica *replica, const struct call_entry *en
     if (!entry->lacks_mark) {
         return;
     }
-    shard_unmarked_require_survey(replica);
+    mark_survey_require(replica);
     if (keyspace_level(replica->keyspace) >= LEVEL_UNMARKED_CALLS && !row_needs_survey(replica)) {
         store_row(replica, true);
     }
@@ -309,7 +309,7 @@ static bool all_follow_marks(const struct replica *replica)
 static bool follows_unmarked_call(struct replica *replica)
 {
     struct shard_marks *marks = &replica->shards->marks;
-    if (!shard_unmarked_allow_points(replica, last_in_log(marks)) ||
+    if (!mark_survey_allows_points(replica, last_in_log(marks)) ||
         (replica->shards->catalog != NULL &&
          has_unapplied(replica, marks->searched_index, lacks_mark))) {
         return true;
@@ -426,7 +426,7 @@ void shard_marks_turn(struct replica *replica)
 {
     const bool leads_marks =
         replica->highest_mark + replica->shards->archives.count > 0 && shards_is_leading(replica);
-    shard_unmarked_turn(replica, leads_marks);
+    mark_survey_turn(replica, leads_marks);
     if (!leads_marks || shard_cut_holds_log(replica) ||
         keyspace_level(replica->keyspace) < LEVEL_ARCHIVE || !shard_marks_admit(replica)) {
         return;

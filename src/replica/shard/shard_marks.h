@@ -26,11 +26,17 @@
  * 0 as its home does not call shard 0 optional.
  * - Stored replies of numbered writes without keys. Such a point may lack them.
  *
- * Version 0.3.0 passes on no marks. shard_unmarked.h explains how points remain consistent.
+ * Version 0.3.0 passes on no marks, so its calls are "unmarked". Such a call can precede a mark in
+ * one shard, yet depend on an entry that follows the same mark in another shard. No point
+ * forms while a shard of 0.3.0 has slots, but an empty or removed one can run transactions.
+ *
+ * A log that has applied an unmarked call cuts no point until its leader has made a survey: a
+ * linearizable read of shard 0 and of each shard that is not empty. Each answer carries that
+ * shard's highest mark. The log skips all points up to the highest of them.
  *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log. A byte with the
- * value 1 follows it from an unmarked call (shard_unmarked.h) until the next mark that cuts a
- * point.
+ * value 1 follows it from an unmarked call until the next mark that cuts a point. Calls below
+ * LEVEL_UNMARKED_CALLS do not add it, so a node that restarts from a snapshot forgets them.
  *
  * No point forms while a shard with slots is down, or while a shard is joining. For a full set, one
  * node of each shard saves the state before the same mark, so the snapshots hold nothing that the
@@ -42,6 +48,7 @@
 #include "wire/shard/shard_summary.h"
 
 struct call_entry;
+struct open_call;
 struct replica;
 
 struct shard_marks {
@@ -60,6 +67,16 @@ struct shard_marks {
     uint64_t changed_index;  /* of the last mark that follows changes */
     uint64_t searched_index; /* No unapplied entry up to this one has an unmarked call. */
     uint32_t quiet_marks;    /* that may still pass without a summary */
+};
+
+struct mark_survey {
+    bool is_needed;     /* An unmarked call has been applied since the last survey ended. */
+    bool is_outdated;   /* The running survey began before that call, and must begin again. */
+    uint64_t last_mark; /* The highest mark that this node knew when the last survey ended. */
+    /* The running survey. */
+    uint64_t answered; /* A bit is set for each shard that has answered. */
+    struct open_call *read;
+    uint64_t due_ms;
 };
 
 /* The summary that a leader has made and not appended yet. */
@@ -89,5 +106,19 @@ bool shard_marks_are_pending(const struct replica *replica);
 void shard_marks_load(struct replica *replica);
 void shard_marks_apply(struct replica *replica, const struct shard_step *step);
 void shard_marks_turn(struct replica *replica);
+
+/* ---- shard_marks_survey.c ---- */
+
+/* Call this when the node applies an unmarked call, or loads a state that needs a survey. */
+void mark_survey_require(struct replica *replica);
+
+/* Call this when the node applies a mark that cuts a point. Its leader has made the survey. */
+void mark_survey_note_point(struct replica *replica);
+
+/* Whether the next mark may cut points. previous is the highest mark that is in the log. */
+bool mark_survey_allows_points(const struct replica *replica, uint64_t previous);
+
+/* Call this in every turn. The survey proceeds only while is_wanted is true. */
+void mark_survey_turn(struct replica *replica, bool is_wanted);
 
 #endif

@@ -17,7 +17,6 @@
  *     definitions.h     users, functions, scripts and options for all shards
  *     shard_cut.c       holds the log for a backup of all shards
  *     shard_marks.h     consistent points for the archives of shard_archives.h
- *     shard_unmarked.h  skips the points that could split a transaction of version 0.3.0
  *     shard_detour.h    carries messages around a broken link
  *     shard_status.c    reports between shards; shard_relay.c carries published messages
  *

@@ -10,7 +10,6 @@
 #include "replica/shard/shard_events_internal.h"
 #include "replica/shard/shard_lag.h"
 #include "replica/shard/shard_marks.h"
-#include "replica/shard/shard_unmarked.h"
 #include "replica/shard/shards.h"
 #include "replica/shard/shards_turn.h"
 #include "wire/shard/shard_replacement.h"
@@ -164,7 +163,7 @@ struct shards {
     struct definitions *definitions;
     struct shard_cut cut;
     struct shard_marks marks;
-    struct shard_unmarked unmarked;
+    struct mark_survey survey;
     struct pending_summary summary;
     struct shard_archives archives;
     struct event_source events;

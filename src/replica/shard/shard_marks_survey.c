@@ -1,26 +1,26 @@
-/* shard_unmarked.c -- see shard_unmarked.h. */
-#include "replica/shard/shard_unmarked.h"
+/* shard_marks_survey.c -- after an unmarked call, a leader learns the other shards' marks. */
+#include "replica/shard/shard_marks.h"
 
 #include "replica/call/calls.h"
 #include "replica/shard/shards_internal.h"
 
-void shard_unmarked_require_survey(struct replica *replica)
+void mark_survey_require(struct replica *replica)
 {
-    replica->shards->unmarked.is_needed = replica->shards->unmarked.is_outdated = true;
+    replica->shards->survey.is_needed = replica->shards->survey.is_outdated = true;
 }
 
-void shard_unmarked_note_point(struct replica *replica)
+void mark_survey_note_point(struct replica *replica)
 {
-    replica->shards->unmarked.is_needed = false;
+    replica->shards->survey.is_needed = false;
 }
 
-bool shard_unmarked_allow_points(const struct replica *replica, uint64_t previous)
+bool mark_survey_allows_points(const struct replica *replica, uint64_t previous)
 {
-    const struct shard_unmarked *survey = &replica->shards->unmarked;
+    const struct mark_survey *survey = &replica->shards->survey;
     return !survey->is_needed && previous >= survey->last_mark;
 }
 
-static void close_read(struct shard_unmarked *survey)
+static void close_read(struct mark_survey *survey)
 {
     calls_close(survey->read);
     survey->read = NULL;
@@ -32,7 +32,7 @@ static uint32_t find_unread(const struct replica *replica)
     const struct shards *shards = replica->shards;
     for (uint32_t i = 0; shards->state.standing == SHARD_MEMBER && i < LIMIT_SHARDS; i++) {
         if (i != shards->state.number && shards->catalog->shards[i].exists &&
-            (shards->unmarked.answered >> i & 1) == 0 &&
+            (shards->survey.answered >> i & 1) == 0 &&
             (i == SHARD_FIRST || !shard_catalog_is_empty(shards->catalog, i))) {
             return i;
         }
@@ -51,9 +51,9 @@ static bool has_newest_catalog(const struct replica *replica)
     return first != NULL && first->catalog_version <= shards->catalog->version;
 }
 
-void shard_unmarked_turn(struct replica *replica, bool is_wanted)
+void mark_survey_turn(struct replica *replica, bool is_wanted)
 {
-    struct shard_unmarked *survey = &replica->shards->unmarked;
+    struct mark_survey *survey = &replica->shards->survey;
     if (!survey->is_needed || !is_wanted || calls_is_renewing(replica)) {
         close_read(survey);
         return;
