@@ -6,7 +6,7 @@
 #include "command/admin/cluster_options.h"
 #include "command/scripting/script_store.h"
 #include "lib/set_option.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "replica/service.h"
 #include "unit/client/forward/forward_lab.h"
 
