@@ -108,7 +108,7 @@ static bool find_bypass(struct archive *archive, const struct archive_point *poi
                         "the point of the oldest set to keep is not published yet");
 }
 
-/* Finds out whether a point after that of the set needs an earlier set, because a second archiver
+/* Finds out whether a point from the set's key on needs an earlier set, because a second archiver
  * has published it or a shard was replaced. The search ends at the first set after last_set. */
 static bool find_straggler(struct archive *archive, const struct archive_point *first,
                            uint64_t last_set, bool *exists)
@@ -119,7 +119,7 @@ static bool find_straggler(struct archive *archive, const struct archive_point *
     archive_points_begin(&points, archive, first->time_ms);
     while (!*exists && before.set <= last_set && archive_points_next(&points)) {
         const struct archive_point *point = &points.current;
-        *exists = point->time_ms > first->time_ms &&
+        *exists = point->time_ms >= first->time_ms &&
                   archive_point_falls_behind(point, &before, first->set);
         before = point->set >= first->set ? *point : before;
     }

@@ -234,6 +234,20 @@ UNIT_TEST(archive_retention, a_point_of_an_earlier_set_keeps_that_set_and_no_old
     }
 }
 
+/* The first point of set 10 is lost, and a second archiver has published its own with that key. */
+UNIT_TEST(archive_retention, a_point_that_replaces_the_first_of_a_set_keeps_the_set_that_it_needs)
+{
+    begin();
+    const struct archive_tree points = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
+    put_segment(0, 1, 30, 1);
+    put_set(10, 9);
+    CU_ASSERT(archive_tree_delete(&points, UINT64_MAX, UINT64_MAX));
+    put_set(1, 2);
+    put_point(10, 1, 10, 1);
+    CU_ASSERT_EQUAL(keep_one_set(), 1);
+    end();
+}
+
 /* A second archiver has published point 12, whose set has expired. 11 and 13 are really missing. */
 UNIT_TEST(archive_retention, late_points_of_an_expired_set_are_a_gap_and_no_damage)
 {
