@@ -204,14 +204,14 @@ static enum ctl_exit run(const struct ctl_options *options)
     if (source_request_read(&request, "verify", options->arguments[0], options) != CTL_OK) {
         return CTL_USAGE;
     }
-    if (is_full && (request.kind != SOURCE_ARCHIVE || request.until != NULL)) {
-        return ctl_usage("verify", "--full applies only to a whole archive; other data is always "
-                                   "verified in full");
-    }
     const char *location = request.place.location;
     if (request.kind == SOURCE_FILE && strcmp(location, "-") != 0 && access(location, F_OK) != 0) {
         (void)fprintf(stderr, "quorumctl: %s: %s\n", location, strerror(errno));
         return CTL_FAILED;
+    }
+    if (is_full && (request.kind != SOURCE_ARCHIVE || request.until != NULL)) {
+        return ctl_usage("verify", "--full applies only to a whole archive; other data is always "
+                                   "verified in full");
     }
     request.notes = stdout;
     if (request.until != NULL || request.kind == SOURCE_FILE) {
