@@ -45,8 +45,10 @@ uint64_t resume_adopt_set(uint64_t complete_set, uint64_t newest_set, bool is_ru
     return is_running && complete_set == 0 ? 0 : max_u64(complete_set, newest_set);
 }
 
-void resume_after(struct tracks *tracks, const struct archive_point *newest, uint64_t oldest_set)
+void resume_after(struct tracks *tracks, const struct archive_point *newest, uint64_t oldest_set,
+                  uint64_t *set)
 {
+    *set = max_u64(*set, newest->set);
     tracks->newest = *newest;
     tracks->set_min = max_u64(oldest_set, newest->set);
     if (newest->set < oldest_set) {
@@ -91,16 +93,13 @@ bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_
     struct archive_object object;
     archive_cursor_begin(&cursor, &snapshots, track->start);
     while (archive_cursor_next(&cursor, &object)) {
-        if (object.detail < oldest_set) {
-            continue;
-        }
         if (!skip_late_snapshot(archive, track, &object)) {
             return false;
         }
         /* After two archivers, a later snapshot may belong to an earlier set. No point can use it
          * once the newer set is complete. */
         const struct archive_object *last = track_newest_snapshot(track);
-        if (last == NULL || object.detail >= last->detail) {
+        if (object.detail >= (last == NULL ? oldest_set : last->detail)) {
             track_add_snapshot(track, &object);
         }
     }

@@ -18,8 +18,10 @@ MUST_CHECK bool resume_publish_set(struct archive *archive, struct archive_point
  * set adopts none, and publishes its own. Another archiver's late set may begin after the session's
  * first points, and points before the oldest set count as expired. */
 uint64_t resume_adopt_set(uint64_t complete_set, uint64_t newest_set, bool is_running);
-/* Makes the next point follow the newest, and use no set before oldest_set. */
-void resume_after(struct tracks *tracks, const struct archive_point *newest, uint64_t oldest_set);
+/* Makes the next point follow the newest, and use no set before oldest_set. It raises *set, that of
+ * the session's uploads, to the newest point's set, whose manifest may never have been uploaded. */
+void resume_after(struct tracks *tracks, const struct archive_point *newest, uint64_t oldest_set,
+                  uint64_t *set);
 
 /* A group's track is resumed in the following three steps. The first sets its cut, and returns the
  * oldest set whose snapshots it may use. */

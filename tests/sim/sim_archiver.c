@@ -129,7 +129,7 @@ static bool load_session(struct archiving *self)
     }
     session->published.clock_ms = archive_point_read_time(archive, &session->published);
     resume_after(&session->tracks, &session->published,
-                 max_u64(session->oldest_set, session->complete_set));
+                 max_u64(session->oldest_set, session->complete_set), &session->set);
     session->oldest_set = max_u64(session->oldest_set, oldest.key);
     session->is_loaded = true;
     return archive_sweep(archive, &(struct archive_sweep){.from_set = session->complete_set,

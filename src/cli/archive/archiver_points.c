@@ -97,7 +97,8 @@ static bool load_session(struct archiver *archiver, struct archive *archive)
     }
     archiver_lock(archiver);
     session->published = newest;
-    resume_after(&session->tracks, &newest, max_u64(session->oldest_set, session->complete_set));
+    resume_after(&session->tracks, &newest, max_u64(session->oldest_set, session->complete_set),
+                 &session->set);
     session->oldest_set = max_u64(session->oldest_set, oldest.key);
     session->is_loaded = true;
     archiver_unlock_changed(archiver);
@@ -176,7 +177,8 @@ static void note_delay(struct archiver *archiver)
                           "changes have waited for a point for over %d s, because shard %u holds "
                           "it up. That shard may be running a long script, be down, or have no "
                           "snapshot in the archive yet. Points do without a shard only if it has "
-                          "no slots, and no unarchived move or definition",
+                          "no slots, and no unarchived move or definition. They also pause while "
+                          "any shard runs version 0.3.0",
                           ARCHIVE_GAP_MS / 1000, shard);
     } else if (session->point_complaint.logged_ms == 0) {
         session->point_complaint.begun_ms = 0;

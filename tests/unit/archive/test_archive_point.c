@@ -373,5 +373,16 @@ UNIT_TEST(archive_point, a_late_snapshot_without_a_log_displaces_no_snapshot_of_
     }
     CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
     CU_ASSERT(track.snapshots_count == 1 && track.snapshots[0].key == 20);
+    struct track repaired = {.durable = 30, .cut = 25}; /* A repair trusts no set before 9. */
+    CU_ASSERT(resume_read_snapshots(&archive, &repaired, 9) && repaired.snapshots_count == 0);
     sim_store_deinit(&store);
+}
+
+/* No point could use a snapshot of an earlier set, so none would form until the next set. */
+UNIT_TEST(archive_point, a_restart_uploads_snapshots_for_the_set_of_the_newest_point)
+{
+    struct tracks tracks = {.next_number = 1};
+    uint64_t set = sound.set - 1;
+    resume_after(&tracks, &sound, set, &set);
+    CU_ASSERT(set == sound.set && tracks.set_min == set);
 }
