@@ -27,6 +27,12 @@ def test_redis_and_its_files_are_recognized(build, tmp_path):
     assert "quorumctl import" in failure(build, "restore", tmp_path / "dump.rdb", tmp_path / "new", "--id", "a")
 
 
+@pytest.mark.parametrize("options, status", [([], 1), (["--full"], 2)])
+def test_verify_names_a_missing_path_and_exits_as_0_5_0_did(build, tmp_path, options, status):
+    done = quorumctl(build, "verify", tmp_path / "missing", *options)
+    assert done.returncode == status and "missing: No such file" in done.stderr
+
+
 def test_a_wrong_port_or_a_missing_certificate_is_named(build, tmp_path):
     key, certificate, port = tmp_path / "key", tmp_path / "certificate", free_port()
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a", "-addext",

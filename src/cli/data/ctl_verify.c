@@ -207,7 +207,8 @@ static enum ctl_exit run(const struct ctl_options *options)
     const char *location = request.place.location;
     if (request.kind == SOURCE_FILE && strcmp(location, "-") != 0 && access(location, F_OK) != 0) {
         (void)fprintf(stderr, "quorumctl: %s: %s\n", location, strerror(errno));
-        return CTL_FAILED;
+        /* Released versions report --full as a usage error for any path that is no archive. */
+        return is_full ? CTL_USAGE : CTL_FAILED;
     }
     if (is_full && (request.kind != SOURCE_ARCHIVE || request.until != NULL)) {
         return ctl_usage("verify", "--full applies only to a whole archive; other data is always "
