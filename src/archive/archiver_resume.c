@@ -68,20 +68,22 @@ uint64_t resume_begin_track(struct track *track, const struct archive_point *pub
 }
 
 /* A suspended archiver may upload a snapshot after retention has deleted the log that follows it.
- * That matters if the group would resume from it, because it is missing from the newest point, or
- * if it would displace the next snapshot. */
-static bool skip_late_snapshot(struct archive *archive, struct track *track,
-                               const struct archive_object *next)
+ * Retention deletes the log from its start, so the snapshots after a usable one need no check. */
+static bool add_snapshot_if_usable(struct archive *archive, struct track *track,
+                                   const struct archive_object *snapshot)
 {
-    const struct archive_object *first = &track->snapshots[0];
-    struct archive_log_listing listing = {.after_index = first->key, .last_index = first->key + 1};
-    if (track->snapshots_count != 1 || first->key >= track->durable ||
-        (track->cut != 0 && next->detail >= first->detail) ||
-        archive_log_check_listing(archive, &track->group, &listing)) {
-        return true;
+    if (track->snapshots_count == 0 && snapshot->key < track->durable) {
+        const struct archive_tree log = archive_tree_of(archive, ARCHIVE_LOG, &track->group);
+        struct archive_cursor cursor;
+        struct archive_object segment;
+        archive_cursor_begin(&cursor, &log, snapshot->key + 1);
+        if (!archive_segment_list_next(&cursor, snapshot->key, &segment) ||
+            segment.detail > snapshot->key + 1) {
+            return !cursor.has_failed;
+        }
     }
-    track->snapshots_count = 0;
-    return archive_is_damaged(archive);
+    track_add_snapshot(track, snapshot);
+    return true;
 }
 
 bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_t oldest_set)
@@ -93,14 +95,12 @@ bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_
     struct archive_object object;
     archive_cursor_begin(&cursor, &snapshots, track->start);
     while (archive_cursor_next(&cursor, &object)) {
-        if (!skip_late_snapshot(archive, track, &object)) {
-            return false;
-        }
         /* After two archivers, a later snapshot may belong to an earlier set. No point can use it
          * once the newer set is complete. */
         const struct archive_object *last = track_newest_snapshot(track);
-        if (object.detail >= (last == NULL ? oldest_set : last->detail)) {
-            track_add_snapshot(track, &object);
+        if (object.detail >= (last == NULL ? oldest_set : last->detail) &&
+            !add_snapshot_if_usable(archive, track, &object)) {
+            return false;
         }
     }
     if (cursor.has_failed) {

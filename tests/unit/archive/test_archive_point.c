@@ -378,6 +378,24 @@ UNIT_TEST(archive_point, a_late_snapshot_without_a_log_displaces_no_snapshot_of_
     sim_store_deinit(&store);
 }
 
+/* The standby has trimmed the log up to 20, and its own snapshot has expired or is unfinished. */
+UNIT_TEST(archive_point, a_restart_uses_no_late_snapshot_without_a_log_even_if_it_is_the_only_one)
+{
+    for (uint64_t index = 19; index <= 20; index++) {
+        struct sim_store store;
+        struct archive archive = sim_store_init(&store, NULL);
+        struct track track = {.durable = 30, .cut = 25};
+        const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &track.group);
+        CU_ASSERT(archive_tree_put(&log, &(struct archive_object){.key = 30, .detail = 21},
+                                   SLICE_LITERAL("x")));
+        CU_ASSERT_FATAL(archive_snapshot_put(&archive, &track.group,
+                                             &(struct archive_snapshot){.index = index, .set = 9}));
+        CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
+        CU_ASSERT_EQUAL(track.snapshots_count, index == 20);
+        sim_store_deinit(&store);
+    }
+}
+
 /* No point could use a snapshot of an earlier set, so none would form until the next set. */
 UNIT_TEST(archive_point, a_restart_uploads_snapshots_for_the_set_of_the_newest_point)
 {
