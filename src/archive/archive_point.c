@@ -55,8 +55,8 @@ const char *archive_point_gap_cause(const struct archive_point *point)
                "already expired";
     }
     return point->is_lost ? "a part of a log was lost before it was archived, or damaged later"
-                          : "a shard was down, or had no snapshot in the archive yet, or the "
-                            "clocks of the shards differed";
+                          : "a shard was down, ran version 0.3.0 or had no snapshot in the archive "
+                            "yet, or the clocks of the shards differed";
 }
 
 struct archive_part archive_part_stored(const struct archive_part *part)
