@@ -176,14 +176,21 @@ static bool needs_hung_home(const struct sim_world *world, const struct replica 
 
 /* If the hung home has applied a lock of the same transaction, that began before the hang. The
  * healthy shard may have committed its own lock much later, after a short stall of its disks. */
-static bool is_locked_at_hung_home(const struct sim_world *world, const struct lock *lock)
+static bool is_locked_at_hung_home(const struct sim_world *world, const struct replica *replica,
+                                   const struct call_table *table, const struct call_record *own)
 {
+    if (table != &replica->calls->locks.table) {
+        return false;
+    }
+    const struct lock *lock = (const struct lock *)own;
     bool is_found = false;
     const struct replica *home;
     for (uint32_t at = 0; (home = next_replica(world, world->sickness.sites, &at)) != NULL;) {
         const struct call_table *locks = &home->calls->locks.table;
+        if (shards_state(home)->number != lock->call.shard) {
+            continue;
+        }
         for (const struct call_record *record = NULL;
-             shards_state(home)->number == lock->call.shard &&
              (record = call_table_next(locks, record)) != NULL;) {
             const struct call *call = &((const struct lock *)record)->call;
             is_found |= call_origin_equals(&record->name.origin, &lock->record.name.origin) &&
@@ -209,8 +216,7 @@ static void check_ages(struct sim_world *world, struct lab_node *leader,
             !world->sickness.is_cut &&
             (lab_excuse(EXCUSE_EARLY_RECORD,
                         find_age_ms(leader->replica, table, record) >= known_for_ms ||
-                            (table == &leader->replica->calls->locks.table &&
-                             is_locked_at_hung_home(world, (const struct lock *)record))) ||
+                            is_locked_at_hung_home(world, leader->replica, table, record)) ||
              lab_excuse(EXCUSE_STOPPED_ORIGIN,
                         needs_hung_home(world, leader->replica, table, record)));
         if (!is_excused_by_hang &&

@@ -4,8 +4,8 @@
 #include "unit/client/forward/forward_lab.h"
 #include "wire/shard/shard_mark.h"
 
-/* Shard 2 is empty. Shard 1 has a mark that the others do not learn until heal is called. */
-static uint64_t open_with_hidden_mark(void)
+/* Shard 2 is empty. */
+static void open_archived(void)
 {
     forward_lab_open(1);
     CU_ASSERT_EQUAL(shard_lab_move("10923-16383", 1), MOVE_DONE);
@@ -13,6 +13,11 @@ static uint64_t open_with_hidden_mark(void)
         shard_lab_expect(site, "QUORUM BACKUP ARCHIVED 1 1 0 0 0", ":1");
     }
     shard_lab_run(3000);
+}
+
+/* Gives shard 1 a mark that the others do not learn until heal is called. */
+static uint64_t hide_mark(void)
+{
     shard_lab.has_old_links = true;
     lab_shards_cut(shard_lab.labs[1], shard_lab.labs[0], true);
     shard_lab_expect(1, "QUORUM BACKUP MARK-SET", "+OK");
@@ -48,7 +53,8 @@ static bool check_marks(uint64_t after_index, uint64_t hidden_mark)
 UNIT_TEST(forward_unmarked, the_home_skips_the_points_that_would_split_a_transaction)
 {
     for (int restarts = 0; restarts <= 1; restarts++) {
-        const uint64_t hidden_mark = open_with_hidden_mark();
+        open_archived();
+        const uint64_t hidden_mark = hide_mark();
         forward_lab_expect(shard_lab_client(2), "MSET b 1 c 1", "+OK");
         shard_lab_run(20);
         const uint64_t index = shard_lab_leader(0)->replica->status.last_index;
@@ -70,7 +76,8 @@ UNIT_TEST(forward_unmarked, the_home_skips_the_points_that_would_split_a_transac
 
 UNIT_TEST(forward_unmarked, a_call_that_is_not_applied_yet_keeps_a_mark_from_cutting_a_point)
 {
-    (void)open_with_hidden_mark();
+    open_archived();
+    (void)hide_mark();
     struct lab_node *node = shard_lab_leader(0);
     const uint64_t index = node->replica->status.last_index;
     lab_disk_stall(&node->disk, node->lab->now_ms, 50);
@@ -90,23 +97,23 @@ UNIT_TEST(forward_unmarked, a_call_that_is_not_applied_yet_keeps_a_mark_from_cut
     shard_lab_close();
 }
 
-UNIT_TEST(forward_unmarked, a_removed_shard_completes_its_transaction_and_points_form_again)
+UNIT_TEST(forward_unmarked, a_removed_shard_completes_its_transaction_and_no_point_splits_it)
 {
-    const uint64_t hidden_mark = open_with_hidden_mark();
+    open_archived();
     forward_lab_lose_calls(2, ~0u);
     struct lab_client *client = shard_lab_client(2);
     (void)forward_lab_say(client, "MSET b 1 c 1");
-    shard_lab.has_old_links = false;
-    lab_shards_cut(shard_lab.labs[1], shard_lab.labs[0], false);
     shard_lab_run(200);
     shard_lab_expect(0, "QUORUM REMOVE-SHARD 2", "+OK");
     shard_lab_run(500);
     CU_ASSERT_EQUAL(shard_lab_state(2)->standing, SHARD_REMOVED);
-    shard_lab.has_old_links = true;
+    const uint64_t hidden_mark = hide_mark();
     forward_lab_heal();
     EXPECT_TEXT(lab_client_hear(client, 3000), "+OK\r\n");
     const uint64_t index = shard_lab_leader(0)->replica->status.last_index;
     shard_lab_expect(0, "SET b 2", "+OK");
+    shard_lab_run(3000);
+    CU_ASSERT(!check_marks(index, hidden_mark));
     heal();
     CU_ASSERT(check_marks(index, hidden_mark));
     forward_lab_expect(shard_lab_client(0), "EXISTS b c", ":2");
