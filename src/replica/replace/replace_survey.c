@@ -344,8 +344,7 @@ static bool check_group(struct replace *replace)
     }
     is_free &= replaced == SHARD_NONE || replaced == replace->shard;
     is_free &= listed == SHARD_NONE ||
-               (listed != replace->shard && slot_set_count(&catalog->shards[listed].slots) == 0 &&
-                shard_catalog_move_of(catalog, listed) == NULL);
+               (listed != replace->shard && shard_catalog_is_empty(catalog, listed));
     return is_free ||
            replace_fail(replace, "the nodes that --with names have keys or slots, or belong to "
                                  "another cluster. Start new nodes with empty data directories");
