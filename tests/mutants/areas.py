@@ -36,6 +36,8 @@ ARCHIVE = "archive/ cli/archive/ */*_archive* replica/archive_*"
 STORE = "cli/store/"
 SERIES = "command/series/"
 REPLACE = "replica/replace/ cli/replace/ replica/replace_* client/node_replace*"
+COLD = "*/*cold* replica/loads* replica/recency* replica/eviction* replica/exec_values* command/command_values*"
+FORWARDING = "client/forward/ replica/call/"
 
 # Parts of the names of integration tests, and patterns for the files of src that these cover.
 INTEGRATION = {
@@ -63,7 +65,7 @@ INTEGRATION = {
 }
 
 # Other commands, in which BUILD stands for the directory of the programs, and PYTEST for pytest.
-# They are tried in this order.
+# SHORT is pytest without the long tests. The commands are tried in this order.
 COMMANDS = {
     "PYTEST tests/clients/test_json_paths.py": JSON,
     "PYTEST tests/clients/test_json_bulk.py": JSON,
@@ -83,18 +85,54 @@ COMMANDS = {
     "PYTEST tests/clients/test_scripts_in_rounds.py": LENDING,
     "PYTEST tests/clients/test_scripts_on_any_key.py": LENDING,
     "PYTEST tests/clients/test_undo.py": LENDING,
+    "PYTEST tests/clients/test_search_cursors.py": SEARCH,
+    "PYTEST tests/clients/test_search_options.py": SEARCH,
+    "PYTEST tests/clients/test_search_ranking.py": SEARCH,
+    "PYTEST tests/clients/test_series_tools.py": SERIES,
+    "PYTEST tests/clients/test_later_servers.py": "script/ command/rdb/ */*redis_version* command/former_*",
+    "PYTEST tests/clients/test_later_streams.py": "command/stream/ kv/stream/",
+    "PYTEST tests/clients/test_small_commands.py": "command/string/ command/collection/ client/stats/",
+    "PYTEST tests/clients/test_events.py": "client/blocking/ client/pubsub/ */*_events* client/*_tracking*",
+    "PYTEST tests/clients/test_shared_definitions.py": "replica/definitions* replica/settings/ client/run_define*",
+    "PYTEST tests/clients/test_whole_cluster.py": f"{FORWARDING} client/shard/ client/stats/",
+    "PYTEST tests/clients/test_dead_shard.py": f"{FORWARDING} replica/shard_status*",
+    "PYTEST tests/clients/test_blocked_keys.py": "cli/cluster/",
+    "PYTEST tests/clients/test_verdicts.py": "cli/cluster/ cli/doctor/",
+    "PYTEST tests/clients/test_hung_disk.py": "*/*stall*",
+    "PYTEST tests/clients/test_large_pipelines.py": "net/resp/ client/backpressure* client/large_replies*",
+    "PYTEST tests/clients/test_slow_uploads.py": "net/resp/ net/http/",
+    "PYTEST tests/clients/test_certificate_login.py": "client/auth/ tls/*",
+    "PYTEST tests/clients/test_unix_socket.py": "server/server_listen*",
+    "SHORT tests/cold/test_cold_values.py": f"{COLD} storage/state/",
+    "SHORT tests/cold/test_cold_limits.py": COLD,
+    "SHORT tests/cold/test_cold_large.py": f"{COLD} storage/state/",
+    "SHORT tests/cold/test_cold_transactions.py": COLD,
+    "SHORT tests/cold/test_cold_streams.py": "kv/stream/ command/stream/",
+    "SHORT tests/cold/test_cold_series.py": SERIES,
     "PYTEST tests/store/test_encryption.py": STORE,
     "PYTEST tests/store/test_store.py": STORE,
     "PYTEST tests/store/test_s3.py": STORE,
     "PYTEST tests/store/test_s3_roles.py": STORE,
+    "SHORT tests/store/test_s3_buckets.py": STORE,
     "PYTEST tests/archive/test_restore.py": f"{ARCHIVE} {STORE} cli/replay/",
     "PYTEST tests/archive/test_archiver.py": f"{ARCHIVE} {STORE}",
     "PYTEST tests/archive/test_repair.py": f"{ARCHIVE} cli/replace/",
     "PYTEST tests/archive/test_bank.py": f"{ARCHIVE} cli/replay/",
     "PYTEST tests/archive/test_stream.py": "*/*_archive* replica/archive_*",
+    "SHORT tests/archive/test_cost.py": ARCHIVE,
+    "SHORT tests/archive/test_drained.py": f"{ARCHIVE} replica/shard_marks*",
+    "PYTEST tests/archive/test_partial.py": "cli/archive/ cli/replay/",
+    "PYTEST tests/archive/test_resume.py": "cli/archive/ cli/source*",
+    "PYTEST tests/archive/test_encrypted_files.py": "cli/encrypted_* cli/source* cli/ctl_upload*",
+    "PYTEST tests/shards/test_backup.py": "cli/data/",
+    "PYTEST tests/shards/test_survivors.py": "cli/ctl_survivors* cli/ctl_cut* cli/ctl_parts*",
+    "SHORT tests/shards/test_link.py": "cli/ctl_link*",
     "PYTEST tests/shards/test_replace.py": f"{REPLACE} cli/archive/ archive/",
     "PYTEST tests/import/test_import_json.py": f"{JSON} cli/import_*",
     "PYTEST tests/import/test_import_indexes.py": f"{SEARCH} cli/import_*",
+    "PYTEST tests/import/test_import_newer.py": "command/rdb/ cli/import_*",
+    "PYTEST tests/import/test_import_series.py": f"{SERIES} cli/import_*",
+    "PYTEST tests/shards/test_shard_import.py": "cli/import/",
     "PYTEST tests/export/test_export.py": f"{JSON} {SKETCHES} */*export*",
     "BUILD/sim-storage --seed 1 --seeds 40 --exhaustive 0": "storage/*",
     "tests/reload/run.sh BUILD": "server/config_* server/server_config* server/pid_file*",
@@ -109,10 +147,18 @@ COMMANDS = {
     "PYTEST tests/import_live/test_import_live.py": "cli/import_* cli/ctl_import*",
     "PYTEST tests/import_live/test_import_search.py": "cli/import_*",
     "PYTEST tests/openapi/test_openapi.py": "net/http_*",
+    "PYTEST tests/openapi/test_data_routes.py": "net/http_*",
     "PYTEST tests/users/test_permissions.py": "*/*user* */*acl*",
     "PYTEST tests/users/test_operation.py": "*/*user* */*acl* */*password* */*login* "
                                             "server/server_founding* cli/ctl_conn*",
     "PYTEST tests/routine/test_rotate.py": "cli/ctl_rotate*",
+    "PYTEST tests/routine/test_certificates.py": "server/server_tls* tls/*",
+    "SHORT tests/routine/test_feature_level.py": "*/*level* replica/member_version*",
+    "SHORT tests/routine/test_damaged_files.py": "storage/log/ storage/file/ server/server_data*",
+    "PYTEST tests/files/test_full_backup.py": "storage/backup* net/http_backup* cli/ctl_backup*",
+    "SHORT tests/files/test_disk_space.py": "*/*disk* storage/*full*",
+    "PYTEST tests/tools/test_terminal.py": WATCH,
+    "PYTEST tests/tools/test_first_mistakes.py": "cli/ctl_conn* cli/ctl_verify* cli/ctl_input*",
     "PYTEST tests/tools/test_profiles.py": "cli/main.c cli/ctl_profile* cli/ctl_settings*",
     "PYTEST tests/tools/test_health.py": "health/*",
     "PYTEST tests/tools/test_init.py": "cli/init/",
@@ -128,6 +174,8 @@ COMMANDS = {
     "PYTEST tests/careless/test_careless.py": f"*/*memory* */*meter* */*budget* {JSON} {SKETCHES}",
     "PYTEST tests/files/test_files.py": "server/descriptors* net/descriptor_* storage/file_*",
     "PYTEST tests/quarantine/test_quarantine.py": "*/*quarantine* */*skip* server/applying_file*",
+    "PYTEST tests/quarantine/test_transactions.py": "*/*quarantine* */*skip*",
+    "PYTEST tests/quarantine/test_advice.py": "*/*quarantine* */*skip*",
     "tests/contract/contract.py check BUILD": "client/info* client/metrics* net/http_status* "
                                               "server/server_host* server/config* cli/ctl_options*",
     "tests/package/install.sh BUILD": "manual/*",
@@ -139,7 +187,7 @@ COMMANDS = {
 SIMULATED = f"raft/* replica/* client/* kv/* wire/* {JSON} {SKETCHES} {SEARCH}"
 SHARDED = f"replica/* client/* wire/shard/ command/across/ command/transfer/ {JSON} {SEARCH}"
 SIMULATOR_SEEDS = 100
-PROGRAMS = ["quorum", "quorumctl", "quorum-fatal", "make-manual", "integration", "store-driver"]
+PROGRAMS = ["quorum", "quorumctl", "quorum-fatal", "make-manual", "integration", "store-driver", "delay-proxy"]
 BUILD = "build/release"
 
 
@@ -191,7 +239,8 @@ def area_checks(root):
         stage = killers.Program(name, [f"{BUILD}/integration", f"{BUILD}/quorum", part])
         yield Check(name, stage, programs, patterns, sources)
     for command, patterns in COMMANDS.items():
-        words = command.replace("PYTEST", f"{killers.PYTEST} --build=BUILD").replace("BUILD", BUILD).split()
+        expanded = command.replace("SHORT", "PYTEST -mnot(long)").replace("PYTEST", f"{killers.PYTEST} --build=BUILD")
+        words = expanded.replace("BUILD", BUILD).split()
         name = next(word for word in words if "/" in word and word[0] != "-")
         is_built = name.startswith(BUILD)
         yield Check(name, killers.Program(name, words), [name] if is_built else programs, patterns,
