@@ -67,63 +67,81 @@ uint64_t resume_begin_track(struct track *track, const struct archive_point *pub
     return max_u64(oldest_set, part == NULL ? complete_set : 0);
 }
 
-/* A suspended archiver may upload a snapshot after retention has deleted the log that follows it.
- * Retention deletes the log from its start, so the snapshots after a usable one need no check. */
-static bool add_snapshot_if_usable(struct archive *archive, struct track *track,
-                                   const struct archive_object *snapshot)
+static bool list_snapshots(struct archive *archive, struct track *track, uint64_t from_index,
+                           uint64_t oldest_set)
 {
-    if (track->snapshots_count == 0 && snapshot->key < track->durable) {
-        const struct archive_tree log = archive_tree_of(archive, ARCHIVE_LOG, &track->group);
-        struct archive_cursor cursor;
-        struct archive_object segment;
-        archive_cursor_begin(&cursor, &log, snapshot->key + 1);
-        if (!archive_segment_list_next(&cursor, snapshot->key, &segment) ||
-            segment.detail > snapshot->key + 1) {
-            return !cursor.has_failed;
-        }
-    }
-    track_add_snapshot(track, snapshot);
-    return true;
-}
-
-bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_t oldest_set)
-{
-    const struct archive_tree snapshots =
-        archive_tree_of(archive, ARCHIVE_SNAPSHOTS, &track->group);
-    const struct archive_tree log = archive_tree_of(archive, ARCHIVE_LOG, &track->group);
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, &track->group);
     struct archive_cursor cursor;
     struct archive_object object;
-    archive_cursor_begin(&cursor, &snapshots, track->start);
+    track->snapshots_count = 0;
+    archive_cursor_begin(&cursor, &tree, from_index);
     while (archive_cursor_next(&cursor, &object)) {
         /* After two archivers, a later snapshot may belong to an earlier set. No point can use it
          * once the newer set is complete. */
         const struct archive_object *last = track_newest_snapshot(track);
-        if (object.detail >= (last == NULL ? oldest_set : last->detail) &&
-            !add_snapshot_if_usable(archive, track, &object)) {
-            return false;
+        if (object.detail >= (last == NULL ? oldest_set : last->detail)) {
+            track_add_snapshot(track, &object);
         }
     }
-    if (cursor.has_failed) {
-        return false;
+    return !cursor.has_failed;
+}
+
+/* Lists the log after the snapshot that the next point would use, and estimates the replay after
+ * the newest one. *hole_end is the last entry that this log lacks, or 0. A hole after the track's
+ * cut does not count, because it is reported as damage when the marks are read. */
+static bool list_log(struct archive *archive, struct track *track, uint64_t *hole_end)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, &track->group);
+    const uint64_t newest = track_newest_snapshot(track)->key;
+    struct archive_cursor cursor;
+    struct archive_object segment;
+    uint64_t index = track->snapshots[0].key;
+    for (uint32_t i = 1; i < track->snapshots_count && track->snapshots[i].key <= track->cut; i++) {
+        index = track->snapshots[i].key;
     }
+    *hole_end = track->replay_bytes = 0;
+    archive_cursor_begin(&cursor, &tree, index + 1);
+    for (int i = 0; i < COUNTED_SEGMENTS_MAX && index < track->durable &&
+                    archive_segment_list_next(&cursor, index, &segment);
+         i++) {
+        if (segment.detail > index + 1 && (track->cut == 0 || index < track->cut)) {
+            *hole_end = segment.detail - 1;
+        }
+        index = max_u64(index, segment.key);
+        if (segment.key > newest) {
+            track->replay_bytes += max_u64(segment.size, ARCHIVER_SEGMENT_COST);
+        }
+    }
+    return !cursor.has_failed;
+}
+
+bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_t oldest_set)
+{
+    /* A suspended archiver may upload a snapshot after retention has deleted some of the log that
+     * follows it. Only the snapshots after such a hole are usable. */
+    uint64_t from_index = track->start;
+    do {
+        if (!list_snapshots(archive, track, from_index, oldest_set)) {
+            return false;
+        }
+        if (track->snapshots_count == 0) {
+            track->replay_bytes = 0;
+            return true;
+        }
+        if (!list_log(archive, track, &from_index)) {
+            return false;
+        }
+    } while (from_index != 0);
     const struct archive_object *newest = track_newest_snapshot(track);
-    if (newest == NULL) {
-        return true;
-    }
     struct archive_snapshot snapshot;
-    bool is_read = archive_snapshot_load(archive, &track->group, newest, &snapshot);
+    const bool is_read = archive_snapshot_load(archive, &track->group, newest, &snapshot);
     mem_free(snapshot.files);
     track->state_bytes = snapshot.bytes;
     if (!is_read && archive_is_damaged(archive)) {
         track->wanted_index = newest->key + 1;
         return true;
     }
-    archive_cursor_begin(&cursor, &log, newest->key + 1);
-    for (int i = 0; is_read && i < COUNTED_SEGMENTS_MAX && archive_cursor_next(&cursor, &object);
-         i++) {
-        track->replay_bytes += max_u64(object.size, ARCHIVER_SEGMENT_COST);
-    }
-    return is_read && !cursor.has_failed;
+    return is_read;
 }
 
 uint64_t resume_finish_track(struct track *track, uint64_t complete_set)

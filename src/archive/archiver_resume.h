@@ -27,8 +27,8 @@ void resume_after(struct tracks *tracks, const struct archive_point *newest, uin
  * oldest set whose snapshots it may use. */
 uint64_t resume_begin_track(struct track *track, const struct archive_point *published,
                             uint64_t oldest_set, uint64_t complete_set);
-/* Finds the snapshots after track->start, and estimates the log after the newest. If that one is
- * damaged, it succeeds, sets wanted_index, and leaves the cause in the archive's error. */
+/* Finds the usable snapshots after track->start, and estimates the log after the newest. If that
+ * one is damaged, it succeeds, sets wanted_index, and leaves the cause in the archive's error. */
 MUST_CHECK bool resume_read_snapshots(struct archive *archive, struct track *track,
                                       uint64_t oldest_set);
 /* Decides which marks are read back from the archive. Returns the set of its newest snapshot, or 0.

@@ -378,6 +378,28 @@ UNIT_TEST(archive_point, a_late_snapshot_without_a_log_displaces_no_snapshot_of_
     sim_store_deinit(&store);
 }
 
+/* The suspended archiver has also uploaded a segment after its snapshot, but 13 to 20 are gone. */
+UNIT_TEST(archive_point, a_late_snapshot_with_the_start_of_its_log_displaces_no_snapshot)
+{
+    for (uint64_t cut = 0; cut <= 25; cut += 25) {
+        struct sim_store store;
+        struct archive archive = sim_store_init(&store, NULL);
+        struct track track = {.durable = 30, .cut = cut};
+        const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &track.group);
+        const struct archive_object segments[] = {{.key = 12, .detail = 9},
+                                                  {.key = 30, .detail = 21}};
+        for (uint64_t i = 0; i < 2; i++) {
+            struct archive_object segment = segments[i];
+            const struct archive_snapshot snapshot = {.index = 10 + 10 * i, .set = 9 - i};
+            CU_ASSERT_FATAL(archive_tree_put(&log, &segment, SLICE_LITERAL("x")) &&
+                            archive_snapshot_put(&archive, &track.group, &snapshot));
+        }
+        CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
+        CU_ASSERT(track.snapshots_count == 1 && track.snapshots[0].key == 20);
+        sim_store_deinit(&store);
+    }
+}
+
 /* The standby has trimmed the log up to 20, and its own snapshot has expired or is unfinished. */
 UNIT_TEST(archive_point, a_restart_uses_no_late_snapshot_without_a_log_even_if_it_is_the_only_one)
 {
