@@ -463,8 +463,9 @@ bool archive_points_next(struct archive_points *points)
         }
         /* A manifest that is not open yet may have any later key. */
         if (best != NULL && (uint64_t)best->time_ms <= points->object.key) {
-            /* The predecessor of best may have expired, while another archiver's copy of it has a
-             * later key. That must not be reported as damage. */
+            /* best skips some numbers, but another manifest continues from the current point at a
+             * later key. The skipped points of best's archiver may have expired, so they count as
+             * a gap instead of damage. */
             if (has_successor && points->current.number != 0 &&
                 best->previous > points->current.number) {
                 points->unusable_to = best->previous;

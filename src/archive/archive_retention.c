@@ -329,7 +329,8 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
 
 /* The log of a new archive begins a moment before its first snapshots. A restarted archiver may
  * read on from any snapshot, also from one that the first point does not use. A suspended
- * archiver may still publish an earlier set that needs the trimmed log, so the note comes first. */
+ * archiver may still publish an earlier set that needs the trimmed log. Readers ignore a set before
+ * the ARCHIVE_KEPT note, so that note is written before the log is trimmed. */
 static bool trim_first_set(struct archive *archive)
 {
     struct archive_object set;

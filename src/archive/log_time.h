@@ -71,7 +71,7 @@ struct log_search {
     uint32_t count;
     struct log_hit skip; /* where the clock was set forward over the time; index 0: nowhere */
     int64_t skip_ms;     /* how far; the time may mean this much earlier or later */
-    bool has_step_back;  /* Small corrections that add up to the size of a step do not set this. */
+    bool has_step_back;  /* The search has crossed a backward step, not just small corrections. */
     /* The position. */
     struct log_hit last;
     uint64_t term;

@@ -171,7 +171,8 @@ static void end_command(void *context, struct applied_command *command)
         executor->ended_us = 0; /* telling others takes time that is not the next command's */
     }
     blocked_hear(executor);
-    /* A parked client repeats its own try, and its wait cannot end in the forward queue. */
+    /* A parked client retries its blocking command itself. It must not enter the forward queue,
+     * because it could not be unblocked there. */
     bool is_answered = (session != NULL && !is_again &&
                         forward_takes_over(session, run, command->waiter, command->reply_start)) ||
                        complete(executor, command, is_again, took_us);

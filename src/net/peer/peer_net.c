@@ -233,7 +233,8 @@ static void want_peer(struct peer_net *net, const struct peer_net_peer *peer)
         const struct peer_link *contact =
             peer->id == RAFT_ID_NONE ? NULL : peer_net_find_answered(net, peer->id);
         link = peer_link_create(net, peer->id, peer->address);
-        /* A joining node has reached the peer at that address, and its list may be outdated. */
+        /* This node is joining, and has reached the peer at contact->address. The address in the
+         * member list may be outdated, so the link tries both. */
         if (contact != NULL && contact->is_callback) {
             peer_link_tell_address(link, contact->address);
         }
