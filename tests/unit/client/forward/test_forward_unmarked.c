@@ -119,3 +119,22 @@ UNIT_TEST(forward_unmarked, a_removed_shard_completes_its_transaction_and_no_poi
     forward_lab_expect(shard_lab_client(0), "EXISTS b c", ":2");
     shard_lab_close();
 }
+
+UNIT_TEST(forward_unmarked, a_shard_that_knows_its_catalog_is_outdated_cuts_no_point)
+{
+    open_archived();
+    shard_lab_lose_steps(1u << STEP_CATALOG);
+    shard_lab_expect(0, "QUORUM REMOVE-SHARD 2", "+OK");
+    shard_lab_run(6000); /* Shard 0 reports its version of the catalog meanwhile. */
+    shard_lab.has_old_links = true;
+    forward_lab_expect(shard_lab_client(2), "SET c 1", "+OK");
+    const struct replica *outdated = shard_lab_leader(1)->replica;
+    CU_ASSERT_FATAL(outdated->shards->catalog->version <
+                    shard_lab_leader(0)->replica->shards->catalog->version);
+    shard_lab_run(3000);
+    CU_ASSERT(!mark_survey_allows_points(outdated, UINT64_MAX));
+    shard_lab_lose_steps(0);
+    shard_lab_run(3000);
+    CU_ASSERT(mark_survey_allows_points(outdated, UINT64_MAX));
+    shard_lab_close();
+}
