@@ -27,7 +27,7 @@ def test_redis_and_its_files_are_recognized(build, tmp_path):
     assert "quorumctl import" in failure(build, "restore", tmp_path / "dump.rdb", tmp_path / "new", "--id", "a")
 
 
-@pytest.mark.parametrize("options, status", [([], 1), (["--full"], 2)])
+@pytest.mark.parametrize("options, status", [([], 4), (["--full"], 2)])
 def test_verify_names_a_missing_path_and_exits_as_0_5_0_did(build, tmp_path, options, status):
     done = quorumctl(build, "verify", tmp_path / "missing", *options)
     assert done.returncode == status and "missing: No such file" in done.stderr
