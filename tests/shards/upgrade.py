@@ -119,9 +119,10 @@ class Story:
         assert found.keys() == self.expected.keys(), found.keys() ^ self.expected.keys()
         for key, (value, times) in self.expected.items():
             assert found[key][0] == value, f"the value of {key} has changed"
-            # A key's time stands still while its slot is handed over.
+            # A key's time stands still while its slot is handed over. It also follows the target's log
+            # clock, which an election can leave behind. sharding.md allows 100 ms for that direction.
             for before, after in zip(times, found[key][1]):
-                assert before == after or 0 < before < after < before + 600_000, (key, before, after)
+                assert before == after or 0 < before - 100 <= after < before + 600_000, (key, before, after)
 
     def control(self, *arguments: str) -> None:
         done = self.cluster.control(*arguments)
