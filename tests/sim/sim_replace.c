@@ -55,6 +55,7 @@ static struct run {
     uint64_t late_sites;    /* a bit for each that misses the last FINISH calls of the lost shard */
     struct slot_set thawed; /* slots that the lost shard may have accepted and served */
     uint64_t lost_had_ms[REPLACE_TAGS]; /* when the lost shard last served each tag */
+    uint64_t left_ms[REPLACE_TAGS];     /* as in struct replace_promise */
     uint64_t *counts;
 } run;
 
@@ -247,6 +248,19 @@ static void build_cluster(void)
     }
 }
 
+/* Finds the tags that a survivor serves although the lost shard still has their frozen copy. */
+static void note_frozen_copies(void)
+{
+    for (uint32_t tag = 0; run.lost->move.phase == MOVE_FROZEN && tag < REPLACE_TAGS; tag++) {
+        const uint32_t slot = replace_tag_slot(tag);
+        for (const struct site *site = run.sites; site < run.sites + run.labs.count; site++) {
+            if (slot_set_has(&run.lost->move_slots, slot) && slot_set_has(&site->served, slot)) {
+                run.left_ms[tag] = run.lost_had_ms[tag];
+            }
+        }
+    }
+}
+
 static void save(void)
 {
     run.saved_ms = first_lab()->now_ms;
@@ -298,6 +312,7 @@ static void lose_shard(void)
     run.crash_one_in = below(2) * (300 + below(3000));
     let_run(below(BUSY_MS_MAX));
     if (run.source == SOURCE_EARLIER) {
+        note_frozen_copies();
         save();
         let_run(below(2) * below(BUSY_MS_MAX));
     }
@@ -443,7 +458,8 @@ static void check_writes(uint64_t replaced_ms)
             (struct replace_promise){slot_set_has(&plan->empty_slots, slot) ? 0
                                      : was_lost                             ? run.saved_ms
                                                                             : UINT64_MAX,
-                                     replaced_ms, was_lost ? UINT64_MAX : run.lost_had_ms[tag]};
+                                     replaced_ms, was_lost ? UINT64_MAX : run.lost_had_ms[tag],
+                                     was_lost ? run.left_ms[tag] : 0};
     }
     replace_writers_check(&run.writers, lab_leader(run.replace.group), promises,
                           run.source == SOURCE_LAST, plan->transactions.undecided);
