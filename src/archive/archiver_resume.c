@@ -86,20 +86,18 @@ static bool list_snapshots(struct archive *archive, struct track *track, uint64_
     return !cursor.has_failed;
 }
 
-/* Lists the log after the snapshot that the next point would use, and estimates the replay after
- * the newest one. *hole_end is the last entry that this log lacks, or 0. A hole after the track's
- * cut does not count, because it is reported as damage when the marks are read. */
+/* Lists up to COUNTED_SEGMENTS_MAX segments after the snapshot that the next point would use, and
+ * adds the sizes of those after the newest snapshot to replay_bytes. *hole_end is the last index
+ * that is missing before a listed segment, or 0. A hole after the track's cut does not count,
+ * because it is reported as damage when the marks are read. */
 static bool list_log(struct archive *archive, struct track *track, uint64_t *hole_end)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, &track->group);
     const uint64_t newest = track_newest_snapshot(track)->key;
     struct archive_cursor cursor;
     struct archive_object segment;
-    uint64_t index = track->snapshots[0].key;
-    for (uint32_t i = 1; i < track->snapshots_count && track->snapshots[i].key <= track->cut; i++) {
-        index = track->snapshots[i].key;
-    }
-    *hole_end = track->replay_bytes = 0;
+    uint64_t index = track_snapshot_at(track, max_u64(track->cut, track->snapshots[0].key))->key;
+    *hole_end = 0;
     archive_cursor_begin(&cursor, &tree, index + 1);
     for (int i = 0; i < COUNTED_SEGMENTS_MAX && index < track->durable &&
                     archive_segment_list_next(&cursor, index, &segment);
@@ -121,11 +119,11 @@ bool resume_read_snapshots(struct archive *archive, struct track *track, uint64_
      * follows it. Only the snapshots after such a hole are usable. */
     uint64_t from_index = track->start;
     do {
+        track->replay_bytes = 0;
         if (!list_snapshots(archive, track, from_index, oldest_set)) {
             return false;
         }
         if (track->snapshots_count == 0) {
-            track->replay_bytes = 0;
             return true;
         }
         if (!list_log(archive, track, &from_index)) {

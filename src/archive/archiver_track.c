@@ -69,7 +69,16 @@ void track_add_snapshot(struct track *track, const struct archive_object *snapsh
 
 const struct archive_object *track_newest_snapshot(const struct track *track)
 {
-    return track->snapshots_count == 0 ? NULL : &track->snapshots[track->snapshots_count - 1];
+    return track_snapshot_at(track, UINT64_MAX);
+}
+
+const struct archive_object *track_snapshot_at(const struct track *track, uint64_t index)
+{
+    uint32_t count = track->snapshots_count;
+    while (count > 0 && track->snapshots[count - 1].key > index) {
+        count--;
+    }
+    return count == 0 ? NULL : &track->snapshots[count - 1];
 }
 
 /* ---- The queue ---- */
@@ -251,16 +260,12 @@ static void take_part(struct track *track, uint64_t set_min, struct answer *answ
 {
     const uint64_t cut = answer->queued.index - 1;
     const uint64_t stored = min_u64(cut, track->durable);
-    uint32_t count = track->snapshots_count;
-    while (count > 0 && track->snapshots[count - 1].key > stored) {
-        count--;
-    }
+    const struct archive_object *snapshot = track_snapshot_at(track, stored);
     /* A set may have been completed while this shard was absent. Retention then deletes the earlier
      * snapshots. */
-    count = count > 0 && track->snapshots[count - 1].detail < set_min ? 0 : count;
-    const uint64_t end = count == 0 ? 0 : find_end(track, stored);
+    const bool has_snapshot = snapshot != NULL && snapshot->detail >= set_min;
+    const uint64_t end = has_snapshot ? find_end(track, stored) : 0;
     if (end != 0) {
-        const struct archive_object *snapshot = &track->snapshots[count - 1];
         answer->track = track;
         answer->set = snapshot->detail;
         answer->part = (struct archive_part){.group = track->group,
@@ -271,7 +276,7 @@ static void take_part(struct track *track, uint64_t set_min, struct answer *answ
                                              .idle_from = cut < track->durable ? 0 : stored,
                                              .mark = answer->queued.timed};
     }
-    answer->waits |= !track->is_ended && (count > 0 || track->snapshots_count == 0);
+    answer->waits |= !track->is_ended && (has_snapshot || track->snapshots_count == 0);
 }
 
 bool tracks_leave_out(const struct tracks *tracks, uint32_t shard)

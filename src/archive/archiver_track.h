@@ -23,6 +23,8 @@ void tracks_sweep(struct tracks *tracks, bool frees_all);
 void track_add_snapshot(struct track *track, const struct archive_object *snapshot);
 /* NULL: it has none. */
 const struct archive_object *track_newest_snapshot(const struct track *track);
+/* The newest snapshot at or before the index, or NULL. */
+const struct archive_object *track_snapshot_at(const struct track *track, uint64_t index);
 
 /* Whether a new snapshot or an omitted change waits for a mark that the leader has to be asked for.
  */

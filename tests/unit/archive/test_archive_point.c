@@ -280,19 +280,28 @@ UNIT_TEST(archive_point, reading_all_manifests_lists_each_folder_about_once)
     sim_store_deinit(&store);
 }
 
+static void put_segment(struct archive *archive, uint64_t first, uint64_t last)
+{
+    const struct archive_tree log = archive_tree_of(archive, ARCHIVE_LOG, &sound.parts[0].group);
+    CU_ASSERT_FATAL(archive_tree_put(&log, &(struct archive_object){.key = last, .detail = first},
+                                     SLICE_LITERAL("x")));
+}
+
+static void put_snapshot(struct archive *archive, uint64_t index, uint64_t set)
+{
+    CU_ASSERT_FATAL(archive_snapshot_put(archive, &sound.parts[0].group,
+                                         &(struct archive_snapshot){.index = index, .set = set}));
+}
+
 /* A second archiver has begun set 9 at an earlier index than the first one's set 8. */
 UNIT_TEST(archive_point, a_restart_continues_with_the_newest_set_of_two_archivers)
 {
     struct sim_store store;
     struct archive archive = sim_store_init(&store, NULL);
     struct track track = {.durable = 30};
-    const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &track.group);
-    CU_ASSERT(archive_tree_put(&log, &(struct archive_object){.key = 30, .detail = 11},
-                               SLICE_LITERAL("x")));
-    for (uint64_t i = 0; i < 2; i++) {
-        const struct archive_snapshot snapshot = {.index = 10 + 10 * i, .set = 9 - i};
-        CU_ASSERT_FATAL(archive_snapshot_put(&archive, &track.group, &snapshot));
-    }
+    put_segment(&archive, 11, 30);
+    put_snapshot(&archive, 10, 9);
+    put_snapshot(&archive, 20, 8);
     CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
     CU_ASSERT_EQUAL(resume_finish_track(&track, 0), 9);
     sim_store_deinit(&store);
@@ -364,13 +373,9 @@ UNIT_TEST(archive_point, a_late_snapshot_without_a_log_displaces_no_snapshot_of_
     struct sim_store store;
     struct archive archive = sim_store_init(&store, NULL);
     struct track track = {.durable = 30, .cut = 25};
-    const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &track.group);
-    CU_ASSERT(archive_tree_put(&log, &(struct archive_object){.key = 30, .detail = 21},
-                               SLICE_LITERAL("x")));
-    for (uint64_t i = 0; i < 2; i++) {
-        const struct archive_snapshot snapshot = {.index = 10 + 10 * i, .set = 9 - i};
-        CU_ASSERT_FATAL(archive_snapshot_put(&archive, &track.group, &snapshot));
-    }
+    put_segment(&archive, 21, 30);
+    put_snapshot(&archive, 10, 9);
+    put_snapshot(&archive, 20, 8);
     CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
     CU_ASSERT(track.snapshots_count == 1 && track.snapshots[0].key == 20);
     struct track repaired = {.durable = 30, .cut = 25}; /* A repair trusts no set before 9. */
@@ -385,15 +390,10 @@ UNIT_TEST(archive_point, a_late_snapshot_with_the_start_of_its_log_displaces_no_
         struct sim_store store;
         struct archive archive = sim_store_init(&store, NULL);
         struct track track = {.durable = 30, .cut = cut};
-        const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &track.group);
-        const struct archive_object segments[] = {{.key = 12, .detail = 9},
-                                                  {.key = 30, .detail = 21}};
-        for (uint64_t i = 0; i < 2; i++) {
-            struct archive_object segment = segments[i];
-            const struct archive_snapshot snapshot = {.index = 10 + 10 * i, .set = 9 - i};
-            CU_ASSERT_FATAL(archive_tree_put(&log, &segment, SLICE_LITERAL("x")) &&
-                            archive_snapshot_put(&archive, &track.group, &snapshot));
-        }
+        put_segment(&archive, 9, 12);
+        put_segment(&archive, 21, 30);
+        put_snapshot(&archive, 10, 9);
+        put_snapshot(&archive, 20, 8);
         CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
         CU_ASSERT(track.snapshots_count == 1 && track.snapshots[0].key == 20);
         sim_store_deinit(&store);
@@ -407,11 +407,8 @@ UNIT_TEST(archive_point, a_restart_uses_no_late_snapshot_without_a_log_even_if_i
         struct sim_store store;
         struct archive archive = sim_store_init(&store, NULL);
         struct track track = {.durable = 30, .cut = 25};
-        const struct archive_tree log = archive_tree_of(&archive, ARCHIVE_LOG, &track.group);
-        CU_ASSERT(archive_tree_put(&log, &(struct archive_object){.key = 30, .detail = 21},
-                                   SLICE_LITERAL("x")));
-        CU_ASSERT_FATAL(archive_snapshot_put(&archive, &track.group,
-                                             &(struct archive_snapshot){.index = index, .set = 9}));
+        put_segment(&archive, 21, 30);
+        put_snapshot(&archive, index, 9);
         CU_ASSERT(resume_read_snapshots(&archive, &track, 0));
         CU_ASSERT_EQUAL(track.snapshots_count, index == 20);
         sim_store_deinit(&store);
