@@ -211,7 +211,9 @@ def test_the_times_command_fails_for_a_damaged_manifest_and_for_an_unreadable_ar
     archiver = archive.follow(cluster)
     archiver.wait_for_set()
     archiver.stop()
-    assert "restorable" in archive.run("times", archive.location)
+    listed = quorumctl(archive.build, "times", archive.location)
+    assert listed.returncode == 0 and "restorable" in listed.stdout, listed
+    assert "verify" in listed.stderr and "verify" not in listed.stdout, listed
     for manifest in (manifests := archive.names("/points/")):
         archive.damage(manifest, is_truncated=True)
     output = archive.run("times", archive.location, status=1)

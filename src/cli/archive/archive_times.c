@@ -59,8 +59,13 @@ static enum ctl_exit run(const struct ctl_options *options)
         listing.archive.cluster = clusters.items[i].id;
         print_cluster(&listing);
     }
-    if (listing.answer == CTL_OK && !listing.has_any) {
-        (void)fflush(stdout);
+    (void)fflush(stdout);
+    if (listing.has_any) {
+        (void)fprintf(stderr,
+                      "quorumctl: times does not check the archived data. To check the data, run "
+                      "quorumctl verify %s\n",
+                      source.location);
+    } else if (listing.answer == CTL_OK) {
         (void)fprintf(stderr, "quorumctl: %s has no restorable point yet\n", source.location);
         listing.answer = CTL_NO;
     }
