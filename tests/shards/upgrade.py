@@ -119,8 +119,9 @@ class Story:
         assert found.keys() == self.expected.keys(), found.keys() ^ self.expected.keys()
         for key, (value, times) in self.expected.items():
             assert found[key][0] == value, f"the value of {key} has changed"
-            # A key's time stands still while its slot is handed over. It also follows the target's log
-            # clock, which an election can leave behind. sharding.md allows 100 ms for that direction.
+            # A key's time stands still while its slot is handed over. It is also shifted to the target's
+            # log clock, which an election can leave behind. The product does not bound that shift, and
+            # 100 ms is this test's own limit for it.
             for before, after in zip(times, found[key][1]):
                 assert before == after or 0 < before - 100 <= after < before + 600_000, (key, before, after)
 
