@@ -121,6 +121,7 @@ COMMANDS = {
     "PYTEST tests/archive/test_stream.py": "*/*_archive* replica/archive_*",
     "SHORT tests/archive/test_cost.py": ARCHIVE,
     "SHORT tests/archive/test_drained.py": f"{ARCHIVE} replica/shard_marks*",
+    "PYTEST tests/archive/test_frozen_slot.py": REPLACE,
     "PYTEST tests/archive/test_partial.py": "cli/archive/ cli/replay/",
     "PYTEST tests/archive/test_resume.py": "cli/archive/ cli/source*",
     "PYTEST tests/archive/test_encrypted_files.py": "cli/encrypted_* cli/source* cli/ctl_upload*",

@@ -38,7 +38,6 @@ static const struct {
     [EXCUSE_HIDDEN_HANG] = {"a hang was too late to be judged, after idle disks or commits", 20},
     [EXCUSE_SICK_REMOVAL] = {"a cut or hang was not judged, for lack of a shard or relay", 120},
     [EXCUSE_LOST_DECISION] = {"an acknowledged share was lost with its home's decision", 10},
-    [EXCUSE_FROZEN_COPY] = {"a slot was saved frozen, after its target had taken writes", 10},
     [EXCUSE_RESTARTING_SURVIVOR] = {"a restarting survivor delayed a replacement", 10},
     [EXCUSE_CLOCK_SKEW] = {"shares ran at different times, within the skew of log clocks", 20},
     [EXCUSE_LOST_MARK] = {"a mark of a removed shard did not reach the others", 10},

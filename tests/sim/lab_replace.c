@@ -223,8 +223,14 @@ bool lab_replace_run(struct lab_replace *lab)
     replace->shard = lab->shard;
     replace->also_lost = lab->also_lost;
     replace->is_forced = lab->is_forced;
-    replace->saved = lab->saved == NULL ? NULL : &lab->saved->shard;
-    replace->saved_count = lab->saved != NULL;
+    struct saved_shard saved[2];
+    replace->saved = saved;
+    if (lab->target != NULL) {
+        saved[replace->saved_count++] = lab->target->shard;
+    }
+    if (lab->saved != NULL) {
+        saved[replace->saved_count++] = lab->saved->shard;
+    }
     for (uint32_t i = 0; i < lab->labs->count; i++) {
         for (uint32_t n = 0;
              lab->labs->labs[i] != lab->group && n < lab->labs->labs[i]->nodes_count; n++) {

@@ -22,6 +22,8 @@ struct lab_replace {
     bool is_forced;
     bool checks_contact;           /* with replace_check_contact */
     const struct lab_saved *saved; /* NULL: --empty */
+    /* A move's target, after saved_shard_keep_accepted has found slots in it. It may be NULL. */
+    const struct lab_saved *target;
     /* Lets time pass in the place of lab_run_for. It may be NULL. */
     void (*run)(uint64_t ms);
     /* Called before and after each request. False: quorumctl dies there. It may be NULL. */

@@ -45,6 +45,7 @@ static struct run {
     struct lab_client mover;
     struct lab_replace replace;
     struct lab_saved saved;
+    struct lab_saved saved_target;
     enum source source;
     uint64_t saved_ms;
     uint64_t idle_ms_max; /* between two steps; 0: the clients and the faults rest */
@@ -55,7 +56,6 @@ static struct run {
     uint64_t late_sites;    /* a bit for each that misses the last FINISH calls of the lost shard */
     struct slot_set thawed; /* slots that the lost shard may have accepted and served */
     uint64_t lost_had_ms[REPLACE_TAGS]; /* when the lost shard last served each tag */
-    uint64_t left_ms[REPLACE_TAGS];     /* as in struct replace_promise */
     uint64_t *counts;
 } run;
 
@@ -248,26 +248,43 @@ static void build_cluster(void)
     }
 }
 
-/* Finds the tags that a survivor serves although the lost shard still has their frozen copy. */
-static void note_frozen_copies(void)
+static void save_site(struct site *site, struct lab_saved *out)
 {
-    for (uint32_t tag = 0; run.lost->move.phase == MOVE_FROZEN && tag < REPLACE_TAGS; tag++) {
-        const uint32_t slot = replace_tag_slot(tag);
-        for (const struct site *site = run.sites; site < run.sites + run.labs.count; site++) {
-            if (slot_set_has(&run.lost->move_slots, slot) && slot_set_has(&site->served, slot)) {
-                run.left_ms[tag] = run.lost_had_ms[tag];
-            }
-        }
+    lab_image_deinit(&out->image);
+    if (!lab_saved_take(&site->lab, let_run, out)) {
+        lab_fail(&site->lab, "the shard cannot be saved");
     }
 }
 
+/* The site that serves slots which are still frozen in the lost shard, or NULL. */
+static struct site *find_serving_target(void)
+{
+    for (struct site *site = run.sites; site < run.sites + run.labs.count; site++) {
+        if (run.lost->move.phase == MOVE_FROZEN &&
+            slot_set_overlaps(&site->served, &run.lost->move_slots)) {
+            return site;
+        }
+    }
+    return NULL;
+}
+
+/* Also saves the move's target, as an archive would. Saving takes simulated time, so it is repeated
+ * if the slots leave the target meanwhile. */
 static void save(void)
 {
-    run.saved_ms = first_lab()->now_ms;
-    if (!lab_saved_take(&run.lost->lab, let_run, &run.saved)) {
-        lab_fail(&run.lost->lab, "the shard cannot be saved");
-    }
     run.replace.saved = &run.saved;
+    while (is_well() && run.replace.target == NULL) {
+        struct site *target = run.source == SOURCE_EARLIER ? find_serving_target() : NULL;
+        run.saved_ms = first_lab()->now_ms;
+        save_site(run.lost, &run.saved);
+        if (target == NULL || run.saved.shard.state.move.phase != MOVE_FROZEN) {
+            return;
+        }
+        save_site(target, &run.saved_target);
+        if (saved_shard_keep_accepted(&run.saved_target.shard, &run.saved.shard)) {
+            run.replace.target = &run.saved_target;
+        }
+    }
 }
 
 /* Steps follow each other within milliseconds, so a loss seldom falls between them by itself. */
@@ -312,7 +329,6 @@ static void lose_shard(void)
     run.crash_one_in = below(2) * (300 + below(3000));
     let_run(below(BUSY_MS_MAX));
     if (run.source == SOURCE_EARLIER) {
-        note_frozen_copies();
         save();
         let_run(below(2) * below(BUSY_MS_MAX));
     }
@@ -458,8 +474,7 @@ static void check_writes(uint64_t replaced_ms)
             (struct replace_promise){slot_set_has(&plan->empty_slots, slot) ? 0
                                      : was_lost                             ? run.saved_ms
                                                                             : UINT64_MAX,
-                                     replaced_ms, was_lost ? UINT64_MAX : run.lost_had_ms[tag],
-                                     was_lost ? run.left_ms[tag] : 0};
+                                     replaced_ms, was_lost ? UINT64_MAX : run.lost_had_ms[tag]};
     }
     replace_writers_check(&run.writers, lab_leader(run.replace.group), promises,
                           run.source == SOURCE_LAST, plan->transactions.undecided);
@@ -519,6 +534,7 @@ uint64_t sim_replace_run(uint64_t seed, struct sim_totals *totals)
     replace_writers_deinit(&run.writers);
     lab_client_deinit(&run.mover);
     lab_image_deinit(&run.saved.image);
+    lab_image_deinit(&run.saved_target.image);
     for (uint32_t i = 0; i < run.labs.count; i++) {
         trace = hash_mix(trace, run.labs.labs[i]->trace);
         lab_finishes_propose(&run.sites[i].finishes, NULL);

@@ -14,9 +14,6 @@
  * transaction with exclusive locks if it still holds the lock at the fence, and the saved data
  * lacks the lost shard's decision. The replacement must report that.
  *
- * Unlike a real backup, the saved data has only the lost shard. If a slot is frozen there and moves
- * back later, no copy has the writes that the move's target took before the data was saved.
- *
  *     sim_replace.c           the run, its faults, and the checks of slots and locks
  *     sim_replace_writers.c   the clients, and the check of their writes
  */
@@ -67,7 +64,6 @@ struct replace_promise {
     uint64_t answered_before_ms;
     uint64_t sent_after_ms;
     uint64_t survivor_since_ms; /* since then, only surviving shards have had its list */
-    uint64_t left_ms; /* The list had left the lost shard when it was saved; 0: it had not. */
 };
 
 uint32_t replace_tag_slot(uint32_t tag);

@@ -271,12 +271,8 @@ void replace_writers_check(const struct replace_writers *writers, struct lab_nod
             (is_whole || (write->is_shared && has_survived)) && found[i] != 0 ? all : 0;
         for (uint32_t n = 0; n < 2 && write->outcome == WRITE_DONE; n++) {
             const struct replace_promise *promise = &promises[write->tags[n]];
-            const bool is_saved =
-                write->answered_ms < promise->answered_before_ms &&
-                !lab_excuse(EXCUSE_FROZEN_COPY, promise->left_ms != 0 &&
-                                                    write->answered_ms > promise->left_ms &&
-                                                    (found[i] >> write->tags[n] & 1) == 0);
-            if (is_saved || write->sent_ms > promise->sent_after_ms) {
+            if (write->answered_ms < promise->answered_before_ms ||
+                write->sent_ms > promise->sent_after_ms) {
                 needed |= 1u << write->tags[n];
             }
         }

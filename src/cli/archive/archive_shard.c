@@ -257,6 +257,7 @@ static bool choose_state(struct search *search, const char *prefix)
         return true;
     }
     struct buf choices = {0};
+    search->shard->is_ambiguous = true;
     put_choices(search, &choices);
     for (int sign = -1; search->count == 1 && sign <= 1; sign += 2) {
         struct search other = *search;
@@ -365,6 +366,7 @@ enum ctl_exit archived_shard_fetch(const struct archive_source *source,
     shard->found = part.group.id;
     shard->cluster = archive.cluster;
     shard->time_ms = search.hits[0].hit.time_ms;
+    shard->is_end = search.hits[0].hit.is_end;
     if (answer == CTL_OK && shard->index != 0) {
         answer = archive_fetch_part(&archive, &part, path);
     }

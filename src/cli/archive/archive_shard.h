@@ -16,9 +16,11 @@ struct archived_shard {
      * the group. With neither, the group's whole log counts. */
     struct ctl_moment until;
     /* The results: */
-    uint64_t index;          /* 0: the archive has no such state, so no file was written */
-    int64_t time_ms;         /* if until is a time: that of its last entry */
-    struct shard_id found;   /* the group */
+    uint64_t index;        /* 0: the archive has no such state, so no file was written */
+    int64_t time_ms;       /* if until is a time: that of its last entry */
+    bool is_end;           /* The log ends or has a gap before the wanted time. */
+    bool is_ambiguous;     /* The fetch has failed because a clock repeated or skipped the time. */
+    struct shard_id found; /* the group */
     struct shard_id cluster; /* the folder that has it */
     int64_t earlier_ms;      /* without until: where the log of the group before it ends, or 0 */
 };

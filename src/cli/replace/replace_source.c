@@ -157,26 +157,6 @@ static enum ctl_exit use_backup(struct replace_source *source, const struct sour
 
 /* ---- Archives ---- */
 
-/* The file needs no name once it is open. */
-static enum ctl_exit open_archived(struct replace_source *source,
-                                   const struct archive_source *archive,
-                                   struct archived_shard *shard)
-{
-    const int descriptor = ctl_input_create(source->archived_path);
-    if (descriptor < 0) {
-        return CTL_FAILED;
-    }
-    (void)close(descriptor);
-    (void)unlink(source->archived_path);
-    enum ctl_exit answer = archived_shard_fetch(archive, shard, source->archived_path);
-    if (answer == CTL_OK && shard->index != 0) {
-        source->has_archived = true;
-        answer = ctl_data_exit(state_db_open_still(&source->archived, source->archived_path));
-        (void)unlink(source->archived_path);
-    }
-    return answer;
-}
-
 static void list_relatives(const struct replace *replace, struct archived_shard *shard)
 {
     const struct shard_id lost = replace_lost_group(replace);
@@ -190,36 +170,132 @@ static void list_relatives(const struct replace *replace, struct archived_shard 
     }
 }
 
-static enum ctl_exit use_log(struct replace_source *source, const struct archive_source *archive,
-                             const struct replace *replace, struct archived_shard *shard)
+/* Rebuilds the requested state in a temporary file. out->is_open stays false if the archive lacks
+ * that state. */
+static enum ctl_exit replay(const struct archive_source *archive, const struct replace *replace,
+                            struct archived_shard *shard, struct replayed_shard *out)
 {
-    struct shard_state state;
+    const int descriptor = ctl_input_create(out->path);
+    if (descriptor < 0) {
+        return CTL_FAILED;
+    }
+    (void)close(descriptor);
+    (void)unlink(out->path);
     list_relatives(replace, shard);
-    enum ctl_exit answer = open_archived(source, archive, shard);
+    enum ctl_exit answer = archived_shard_fetch(archive, shard, out->path);
     mem_free(shard->relatives.items);
-    if (answer != CTL_OK || !source->has_archived) {
-        return answer;
+    if (answer == CTL_OK && shard->index != 0) {
+        out->is_open = true;
+        answer = ctl_data_exit(state_db_open_still(&out->db, out->path));
+        (void)unlink(out->path); /* The file needs no name once it is open. */
     }
-    answer = ctl_data_exit(ctl_parts_read_state(&source->archived, archive->location, &state));
-    /* A group that was removed from one cluster may have joined another. */
-    if (answer == CTL_OK && state.standing != SHARD_ALONE &&
-        !shard_id_equals(&state.cluster, &replace->cluster)) {
-        return refuse_foreign(archive->location);
-    }
-    answer = answer == CTL_OK
-                 ? add_saved(source, archive->location, &source->archived, &state, replace)
-                 : answer;
-    source->times_ms[0] = shard->until.is_time ? shard->time_ms : source->times_ms[0];
-    source->earlier_ms = shard->earlier_ms;
     return answer;
 }
 
-static bool lacks_slots(struct replace_source *source, struct replace *replace)
+static enum ctl_exit add_replayed(struct replace_source *source, const struct replace *replace,
+                                  const struct archived_shard *shard, struct state_db *db)
+{
+    const char *given = source->request.place.location;
+    struct shard_state state;
+    enum ctl_exit answer = ctl_data_exit(ctl_parts_read_state(db, given, &state));
+    /* A group that was removed from one cluster may have joined another. */
+    if (answer == CTL_OK && state.standing != SHARD_ALONE &&
+        !shard_id_equals(&state.cluster, &replace->cluster)) {
+        return refuse_foreign(given);
+    }
+    answer = answer == CTL_OK ? add_saved(source, given, db, &state, replace) : answer;
+    if (answer == CTL_OK && shard->until.is_time) {
+        source->times_ms[source->count - 1] = shard->time_ms;
+    }
+    return answer;
+}
+
+/* Whether the new shard gets slots that are frozen in the lost shard's state, and that the move's
+ * target may have served. A target that is still importing them has never served them. */
+static bool may_have_left(const struct shard_state *lost, const struct replace *replace)
+{
+    if (lost->move.phase != MOVE_FROZEN) {
+        return false;
+    }
+    const struct replacement_report *target = replace->survivors[lost->move_partner];
+    struct slot_set slots;
+    replace_find_slots(replace, &slots);
+    return slot_set_overlaps(&slots, &lost->move_slots) &&
+           (target == NULL || target->state.move.number != lost->move.number ||
+            target->state.move.phase != MOVE_IMPORTING);
+}
+
+/* A target that is lost too has kept the slots to its end, so its newest data counts by default. */
+static struct ctl_moment find_target_moment(const struct replace_source *source,
+                                            const struct replace *replace, uint32_t target)
+{
+    const bool is_lost = (replace->also_lost >> target & 1) != 0;
+    return source->until.is_time || (is_lost && source->until.index == 0)
+               ? source->until
+               : (struct ctl_moment){.is_time = true, .unix_ms = source->times_ms[0]};
+}
+
+/* The frozen copy of the slots lacks the target's writes. So this puts the target's state before it
+ * in saved[], because a slot is loaded from the first state that owns it. */
+static enum ctl_exit add_target(struct replace_source *source, const struct replace *replace)
+{
+    const struct saved_shard lost = source->saved[0];
+    const int64_t lost_ms = source->times_ms[0];
+    const enum replace_origin origin = source->origin;
+    const uint32_t number = lost.state.move_partner;
+    struct archived_shard shard = {.number = number,
+                                   .until = find_target_moment(source, replace, number)};
+    enum ctl_exit answer = replay(&source->request.place, replace, &shard, &source->target);
+    const bool has_state = answer == CTL_OK && source->target.is_open;
+    if (has_state) {
+        answer = add_replayed(source, replace, &shard, &source->target.db);
+    } else if (answer == CTL_NO || shard.is_ambiguous) {
+        answer = CTL_OK; /* Another run would fail too, and the frozen copy is still usable. */
+    }
+    if (answer != CTL_OK) {
+        return answer;
+    }
+    if (has_state && saved_shard_keep_accepted(&source->saved[1], &lost)) {
+        source->saved[0] = source->saved[1];
+        source->times_ms[0] = source->times_ms[1];
+        source->saved[1] = lost;
+        source->times_ms[1] = lost_ms;
+        return CTL_OK;
+    }
+    source->count = 1;
+    source->origin = origin;
+    if (!has_state || shard.is_end) {
+        (void)shard_complain("warning: at the time of the saved data, some slots were moving to "
+                             "shard %u, and the archive cannot restore that shard as of that time. "
+                             "If it had already written to those slots, these writes will be lost",
+                             number);
+    }
+    return CTL_OK;
+}
+
+static enum ctl_exit use_log(struct replace_source *source, struct replace *replace,
+                             struct archived_shard *shard)
+{
+    enum ctl_exit answer = replay(&source->request.place, replace, shard, &source->lost);
+    if (answer != CTL_OK || !source->lost.is_open) {
+        return answer;
+    }
+    answer = add_replayed(source, replace, shard, &source->lost.db);
+    source->earlier_ms = shard->earlier_ms;
+    replace->saved_count = source->count;
+    return answer == CTL_OK && may_have_left(&source->saved[0].state, replace)
+               ? add_target(source, replace)
+               : answer;
+}
+
+static bool lacks_slots(const struct replace_source *source, struct replace *replace)
 {
     struct slot_set slots;
     replace->saved_count = source->count;
     replace_find_slots(replace, &slots);
-    slot_set_remove(&slots, &source->saved[0].state.owned);
+    for (uint32_t i = 0; i < source->count; i++) {
+        slot_set_remove(&slots, &source->saved[i].state.owned);
+    }
     return source->count == 0 || slot_set_count(&slots) > 0;
 }
 
@@ -231,7 +307,7 @@ static enum ctl_exit use_archive(struct replace_source *source, struct replace *
                                                 ? replace_lost_group(replace)
                                                 : source->until_group,
                                    .until = source->until};
-    const enum ctl_exit answer = use_log(source, &request.place, replace, &shard);
+    const enum ctl_exit answer = use_log(source, replace, &shard);
     if (answer != CTL_OK || !lacks_slots(source, replace)) {
         return answer;
     }
@@ -270,7 +346,10 @@ enum ctl_exit replace_source_open(struct replace_source *source, struct replace 
 void replace_source_close(struct replace_source *source)
 {
     source_close(&source->backup);
-    if (source->has_archived) {
-        state_db_close(&source->archived, false);
+    if (source->lost.is_open) {
+        state_db_close(&source->lost.db, false);
+    }
+    if (source->target.is_open) {
+        state_db_close(&source->target.db, false);
     }
 }

@@ -6,14 +6,20 @@
 #include "cli/data/source.h"
 #include "replica/replace/replace.h"
 
+/* A shard's state, rebuilt from the archive. */
+struct replayed_shard {
+    char path[CTL_INPUT_PATH_BYTES];
+    bool is_open;
+    struct state_db db;
+};
+
 /* Begins zeroed. */
 struct replace_source {
     struct source backup; /* its parts are NULL if the archived log is enough */
-    char archived_path[CTL_INPUT_PATH_BYTES];
-    bool has_archived;
-    struct state_db archived; /* the lost shard, as far as its log is archived */
-    struct saved_shard saved[1 + LIMIT_SHARDS];
-    int64_t times_ms[1 + LIMIT_SHARDS]; /* of each, as Unix time */
+    struct replayed_shard lost;
+    struct replayed_shard target; /* of a move for which the lost shard had frozen slots */
+    struct saved_shard saved[2 + LIMIT_SHARDS];
+    int64_t times_ms[2 + LIMIT_SHARDS]; /* of each, as Unix time */
     uint32_t count;
     enum replace_origin origin; /* the gravest among them */
     /* The caller sets these three. */

@@ -155,3 +155,14 @@ enum result saved_shard_visit(const struct saved_shard *shard, const struct slot
     buf_deinit(&reader.heads_rows);
     return result;
 }
+
+bool saved_shard_keep_accepted(struct saved_shard *target, const struct saved_shard *source)
+{
+    struct slot_set others = target->state.owned;
+    /* A state that predates the move can own these slots only from an earlier time. */
+    if (target->state.move.number >= source->state.move.number) {
+        slot_set_remove(&others, &source->state.move_slots);
+    }
+    slot_set_remove(&target->state.owned, &others);
+    return slot_set_count(&target->state.owned) > 0;
+}

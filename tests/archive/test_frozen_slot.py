@@ -1,0 +1,113 @@
+"""test_frozen_slot.py -- replaces a shard as of a time at which it had frozen a slot for a move."""
+
+import re
+import time
+
+import pytest
+
+from archives import Clock
+from lib.cluster import PATIENT, Cluster, eventually, slot_of, wait_until
+
+pytestmark = [pytest.mark.long, pytest.mark.one_topology(0, "each test builds the shards that it loses")]
+
+
+def count_slots(node, kind):
+    return int(node.info()[f"shard_slots_{kind}"])
+
+
+def stop_when_frozen(cluster, key):
+    """Begins to move the key from shard 1 to shard 2, and leaves shard 2 paused before it accepts."""
+    source, target = cluster.running(1), cluster.running(2)
+    target.pause()
+    number = cluster.running(0).ask("QUORUM", "MOVE-SLOTS", slot_of(key), 2)
+    for _ in range(30):  # The two take turns, so that the move advances one step at a time.
+        time.sleep(0.3)
+        if count_slots(source, "frozen"):
+            return number
+        source.pause()
+        target.resume()
+        time.sleep(0.3)
+        target.pause()
+        source.resume()
+    pytest.fail("the slot was not frozen")
+
+
+class Story:
+    """Shard 2 has accepted a slot and written to it, while shard 1 is paused with its frozen copy."""
+
+    def __init__(self, cluster, archive):
+        self.cluster, self.archive, self.first = cluster, archive, cluster.running(0)
+        self.source, self.target = cluster.running(1), cluster.running(2)
+        self.moved, self.kept = cluster.key_in(1, "moved"), cluster.key_in(1, "kept")
+        self.archiver = archive.follow(cluster)
+        clock = Clock(archive.build, archive.directory)
+        self.first.ask("MSET", self.moved, "before the move", self.kept, "before the move")
+        archive.catch_up(cluster)
+        self.move = stop_when_frozen(cluster, self.moved)
+        self.write(self.source, self.kept, b"while frozen")
+        self.unaccepted = clock.now()
+        self.earlier_files = archive.names("shard-02")
+        self.source.pause()
+        self.target.resume()
+        eventually("the target accepts", lambda: count_slots(self.target, "importing") == 0)
+        self.write(self.target, self.moved, b"in the target")
+        self.accepted = clock.now()
+
+    def write(self, node, key, value):
+        node.ask("SET", key, value)
+        wait_until("the log is archived", lambda: self.archive.holders(value, "/log/"))
+
+    def start_node(self):
+        [new] = self.cluster.prepare(1, f"--shard-of=127.0.0.1:{self.first.raft}", joins=False)
+        new.start()
+        eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+        return new
+
+    def replace(self, shard, node, *words):
+        return self.archive.run("shard", "replace", shard, "--with", f"127.0.0.1:{node.port}", "-p", self.first.port,
+                                "--from", self.archive.location, *words)
+
+    def expect_all_writes(self, output):
+        assert self.first.ask("MGET", self.moved, self.kept) == [b"in the target", b"while frozen"]
+        assert re.search(rf"1 slot \({slot_of(self.moved)}\): .* when shard 2 had them", output), output
+
+
+@pytest.fixture
+def story(build, in_directory):
+    with Cluster(build, 3, options=PATIENT) as cluster:
+        yield Story(cluster, in_directory)
+
+
+def test_a_slot_that_came_back_has_the_writes_of_the_move_target(story):
+    cluster, archive = story.cluster, story.archive
+    story.source.resume()
+    assert cluster.await_move(story.move) == "done"
+    cluster.move(slot_of(story.moved), 1)
+    story.first.ask("MSET", story.moved, "later", story.kept, "later")
+    archive.catch_up(cluster)
+    story.archiver.stop()
+    story.source.kill()
+    new = story.start_node()
+    assert not re.search("shard 2 had them|warning", story.replace(1, new, "--until", story.unaccepted, "--dry-run"))
+
+    files = {name: archive.read(name) for name in archive.names("shard-02")}
+    for names, is_truncated in ((files.keys() - story.earlier_files, False),
+                                ([name for name in files if "/snapshots/" in name], True)):
+        for name in names:
+            archive.damage(name, is_truncated)
+        assert "these writes will be lost" in story.replace(1, new, "--until", story.accepted, "--dry-run")
+        for name in names:
+            archive.write(name, files[name])
+
+    story.expect_all_writes(story.replace(1, new, "--until", story.accepted, "--yes"))
+
+
+@pytest.mark.parametrize("first", ["source", "target"])
+def test_both_shards_of_the_move_are_lost(story, first):
+    story.archiver.kill()
+    story.source.kill()
+    story.target.kill()
+    if first == "target":
+        story.replace(2, story.start_node(), "--exclude", 1, "--yes")
+    words = ("--until", story.accepted) if first == "target" else ("--exclude", 2)
+    story.expect_all_writes(story.replace(1, story.start_node(), *words, "--yes"))
