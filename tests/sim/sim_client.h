@@ -88,7 +88,6 @@ struct sim {
     bool is_faultless;         /* with shards: no request may fail, except with MOVED */
     bool has_popular_node;     /* most connections go there, so their scripts share runs */
     bool is_recovered;         /* the same, after the cluster has come to rest */
-    uint64_t removal_ms;       /* when the removal of a shard was last asked for */
     uint64_t redirects;
     uint64_t upgrade_refusals; /* of commands that need the latest feature level */
     uint64_t replies;

@@ -39,11 +39,29 @@ static bool is_removed(struct sim *sim, const struct lab_node *node)
             !shard_id_equals(&newest->shards[state->number].id, &own->shards[state->number].id));
 }
 
-/* A node gives up its calls to a shard that is removed. */
-static bool is_given_up(const struct sim *sim, const char *error)
+void sim_route_note_removal(struct lab_node *node)
+{
+    const struct shard_catalog *catalog =
+        node->replica == NULL ? NULL : shards_catalog(node->replica);
+    uint64_t listed = 0;
+    if (catalog == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        listed |= (uint64_t)catalog->shards[i].exists << i;
+    }
+    if ((node->listed_shards & ~listed) != 0) {
+        node->removal_ms = node->lab->now_ms;
+    }
+    node->listed_shards = listed;
+}
+
+/* A node gives up its calls to a shard when it applies the shard's removal. */
+static bool is_given_up(struct lab_node *node, const char *error)
 {
     enum { REMOVAL_MS = 50 };
-    bool has_cause = sim->removal_ms != 0 && sim->lab.now_ms < sim->removal_ms + REMOVAL_MS;
+    sim_route_note_removal(node);
+    bool has_cause = node->removal_ms != 0 && node->lab->now_ms < node->removal_ms + REMOVAL_MS;
     return has_cause && strstr(error, "-UNKNOWN The outcome of this write is not known") == error;
 }
 
@@ -98,7 +116,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
                            strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
         if ((sim->is_faultless || sim->is_recovered) && is_of_fault &&
             !lab_excuse(EXCUSE_REMOVED_NODE, is_removed(sim, client->node)) &&
-            !lab_excuse(EXCUSE_REMOVED_TARGET, is_given_up(sim, text)) &&
+            !lab_excuse(EXCUSE_REMOVED_TARGET, is_given_up(client->node, text)) &&
             !lab_excuse(EXCUSE_DROPPED_DATA, has_dropped_data(client->node, text))) {
             lab_fail(&sim->lab, "without any fault, a client of shard %u (%s) gets %s",
                      shards_state(client->node->replica)->number,

@@ -155,7 +155,6 @@ static void ask_for_something(struct sim_world *world, const struct shard_catalo
     } else if (slot_set_count(&drained->slots) > 0) {
         move(world, &drained->slots, draw_shard(world, catalog, mover->drained));
     } else if (drained->exists) {
-        mover->line.sim->removal_ms = mover->line.sim->lab.now_ms;
         sim_line_say(&mover->line, 0, "QUORUM REMOVE-SHARD %u", mover->drained);
     } else {
         mover->drained = SHARD_FIRST;
