@@ -308,12 +308,15 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
         append_range(lags, (struct lag_range){
                                {leg.to_ms - leg.span_ms, leg.to_ms}, leg.number, SKIPPED_TIMES});
     }
-    for (uint32_t at = 0; leg.has_recorded_step && is_read && at < later->point.count; at++) {
+    for (uint32_t at = 0; is_read && at < later->point.count; at++) {
         const struct archive_part *part = &later->point.parts[at];
         const struct archive_part *last = &lags->shards[part->group.number].last;
+        /* A point that omits the shard may have recorded its step, if there were two archivers. */
+        const bool returns = archive_point_group_part(&point->point, &part->group) == NULL;
         if (!shard_id_equals(&last->group.id, &part->group.id)) {
-            is_read = read_rest(lags, archive, &later->point, part->group.number);
-        } else if (last->mark.time.is_known) {
+            is_read = !leg.has_recorded_step ||
+                      read_rest(lags, archive, &later->point, part->group.number);
+        } else if (last->mark.time.is_known && (leg.has_recorded_step || returns)) {
             is_read = read_steps(lags, archive, &point->point, part, leg.number);
         }
     }

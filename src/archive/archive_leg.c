@@ -16,7 +16,8 @@ struct archive_leg archive_leg_of(const struct timed_point *point, const struct 
         leg.number = later->point.number;
         leg.step_ms = timed_point_step(point, later);
         leg.has_election = timed_point_has_election(point, later);
-        leg.has_recorded_step = later->point.stepped_ms == later->point.time_ms;
+        /* A second archiver's manifest may hide the point that has recorded the step. */
+        leg.has_recorded_step = later->point.stepped_ms > point->point.stepped_ms;
         leg.is_one_log = point->point.count == 1;
         leg.is_skewed = timed_point_is_skewed(point, later);
     }

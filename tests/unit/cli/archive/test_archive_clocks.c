@@ -95,7 +95,9 @@ static const char *list_times(void)
     char words[PATH_MAX + 8];
     put_points();
     (void)snprintf(words, sizeof(words), "times %s", fixture.directory);
-    return command_line_check(&(struct command_line){words, CTL_OK, "...", ""}).out;
+    return command_line_check(
+               &(struct command_line){words, CTL_OK, "...", "...quorumctl verify..."})
+        .out;
 }
 
 /* Tries the times around each mark, and ends the test. */
@@ -273,6 +275,25 @@ static int64_t run_cancelling_steps(void)
 UNIT_TEST(archive_clocks, times_lists_steps_that_cancel_out_between_two_points)
 {
     expect_ambiguous(run_cancelling_steps());
+}
+
+/* A manifest of a second archiver hides the point just before the last one. */
+UNIT_TEST(archive_clocks, times_lists_steps_that_a_hidden_point_has_recorded)
+{
+    const int64_t time_ms = run_cancelling_steps();
+    points[2].stepped_ms--;
+    expect_ambiguous(time_ms);
+}
+
+/* The point that has recorded the step is from a second archiver, and omits the shard. */
+UNIT_TEST(archive_clocks, times_lists_a_step_of_a_shard_that_returns_to_the_points)
+{
+    begin();
+    has_writes = true;
+    run(0, 0, 3);
+    run(0, -2, 5);
+    points[3].count = 1;
+    expect_ambiguous(points[2].clock_ms + 10);
 }
 
 /* The archiver of version 0.5.0 did not record such steps. */
