@@ -355,7 +355,6 @@ static void run_sites(uint64_t ms)
             if (node->replica != NULL && run.world.has_rival_pops) {
                 report_rival_pops(node->replica);
             }
-            sim_route_note_removal(node);
             sim_world_observe(&run.world, node);
             sim_world_count(&run.world, node);
         }

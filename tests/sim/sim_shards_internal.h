@@ -129,7 +129,7 @@ uint32_t sim_site_number(const struct sim_site *site, const struct shard_catalog
 
 /* Notes what a node has applied, and checks the owners of all slots. It must see every node that
  * sends a message to another shard, so that it knows each cause before its effect. */
-void sim_world_observe(struct sim_world *world, const struct lab_node *node);
+void sim_world_observe(struct sim_world *world, struct lab_node *node);
 
 /* Adds what a node has done for transactions since the last call. */
 void sim_world_count(struct sim_world *world, const struct lab_node *node);

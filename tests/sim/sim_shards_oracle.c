@@ -80,9 +80,10 @@ static void count_change(struct sim_world *world, struct sim_site *site,
     }
 }
 
-void sim_world_observe(struct sim_world *world, const struct lab_node *node)
+void sim_world_observe(struct sim_world *world, struct lab_node *node)
 {
     struct sim_site *site = &world->sites[node->lab->options.site];
+    sim_route_note_removal(node);
     if (node->replica == NULL || node->replica->is_state_missing ||
         node->replica->applied_index <= site->seen_index) {
         return;
