@@ -94,12 +94,9 @@ static void add_lags(struct archive_lags *lags, const struct archive_leg *leg,
     const struct time_range times = {
         leg->step_ms > 0 ? earlier_of(leg->from_ms, leg->to_ms - leg->span_ms) : leg->from_ms,
         end_of(leg)};
-    /* A reused part has the time of the other shards. It shows neither that the clock of shard 0 is
-     * right, nor how far its log has come. */
-    const bool reuses_first = archive_point_reuses_first(&later->point);
-    const uint64_t punctual =
-        timed_point_punctual_shards(later) & ~((uint64_t)reuses_first << SHARD_FIRST);
-    int64_t passed_ms = reuses_first ? 0 : later->earliest_ms;
+    const uint64_t punctual = timed_point_punctual_shards(later);
+    /* A reused part does not show how far the log of shard 0 has come. */
+    int64_t passed_ms = archive_point_reuses_first(&later->point) ? 0 : later->earliest_ms;
     widen(&lags->open, times);
     lags->stepped = leg->step_ms != 0 ? lags->open : lags->stepped;
     for (uint32_t at = 0; at < point->point.count; at++) {

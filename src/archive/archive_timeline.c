@@ -62,7 +62,7 @@ int64_t archive_point_read_time(struct archive *archive, const struct archive_po
 static uint64_t select_shards(const struct timed_point *timed, bool is_late)
 {
     uint64_t shards = 0;
-    for (uint32_t i = 0; i < timed->point.count; i++) {
+    for (uint32_t i = archive_point_reuses_first(&timed->point); i < timed->point.count; i++) {
         if (timed_point_is_late(timed, i) == is_late) {
             shards |= UINT64_C(1) << timed->point.parts[i].group.number;
         }

@@ -39,7 +39,7 @@ static inline bool timed_point_is_late(const struct timed_point *timed, uint32_t
 }
 
 /* These return a bit for each shard whose mark is late, or is not. A shard that the point omits is
- * in neither set. */
+ * in neither set. Nor is shard 0 if its part is reused, because that has the others' time. */
 uint64_t timed_point_late_shards(const struct timed_point *timed);
 uint64_t timed_point_punctual_shards(const struct timed_point *timed);
 

@@ -586,13 +586,15 @@ UNIT_TEST(archive_clocks, times_lists_a_lag_before_the_point_that_precedes_a_ste
 /* A second archiver has made the last point with an old part of shard 0, and has dated it anew. */
 UNIT_TEST(archive_clocks, a_reused_part_does_not_end_a_lag)
 {
-    begin();
-    has_writes = true;
-    shards[0].stamp_error_ms = shards[0].clock_error_ms = -600;
-    run_shards(SHARDS, 3);
-    struct archive_part *part = &points[2].parts[0];
-    points[0].parts[0].mark.basis = 1;
-    *part = points[0].parts[0];
-    part->mark.time_ms = part->mark.time.stamp_ms = points[2].clock_ms;
-    expect_ambiguous(points[0].clock_ms);
+    for (int reused = 0; reused < 2; reused++) { /* Only the second has the late write. */
+        begin();
+        has_writes = true;
+        shards[0].stamp_error_ms = shards[0].clock_error_ms = -600;
+        run_shards(SHARDS, 3);
+        struct archive_part *part = &points[2].parts[0];
+        points[reused].parts[0].mark.basis = 1;
+        *part = points[reused].parts[0];
+        part->mark.time_ms = part->mark.time.stamp_ms = points[2].clock_ms;
+        expect_ambiguous(points[0].clock_ms);
+    }
 }
