@@ -55,8 +55,9 @@ struct lab_node {
     uint64_t busy_until_ms; /* with that, and paused; 0: it is not */
     uint64_t paused_ms;     /* in all */
     uint64_t working_ms;    /* with shards: when it last had a reason to hold commands */
-    uint64_t listed_shards; /* a bit for each in its catalog, as last seen */
-    uint64_t removal_ms;    /* when it was last seen to have removed one from there */
+    uint64_t listed_version; /* of the newest catalog that it was seen to have */
+    uint64_t listed_shards;  /* a bit for each in that catalog */
+    uint64_t removal_ms;     /* when it was last seen to have removed one from there */
     uint64_t paused_since_ms;
     uint64_t turns;
     uint64_t turns_at; /* turns taken at turns_at_ms */

@@ -44,7 +44,8 @@ void sim_route_note_removal(struct lab_node *node)
     const struct shard_catalog *catalog =
         node->replica == NULL ? NULL : shards_catalog(node->replica);
     uint64_t listed = 0;
-    if (catalog == NULL) {
+    /* A node that has restarted replays older catalogs, which remove nothing anew. */
+    if (catalog == NULL || catalog->version <= node->listed_version) {
         return;
     }
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
@@ -54,6 +55,7 @@ void sim_route_note_removal(struct lab_node *node)
         node->removal_ms = node->lab->now_ms;
     }
     node->listed_shards = listed;
+    node->listed_version = catalog->version;
 }
 
 /* A node gives up its calls to a shard when it applies the shard's removal. */

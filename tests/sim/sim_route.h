@@ -18,8 +18,7 @@ const char *sim_route_tag(const struct sim *sim, uint32_t tag);
 /* With shards: whether a new client is to be a plain one (lab_client.is_plain). */
 bool sim_route_draw_plain(struct sim *sim);
 
-/* Call this after each step, so that the checks know when the node has applied a shard's removal.
- */
+/* Call this often, so that the checks know when the node has applied a shard's removal. */
 void sim_route_note_removal(struct lab_node *node);
 
 /* Whether the reply is MOVED, TRYAGAIN, or the refusal of a removed shard. While there are no
