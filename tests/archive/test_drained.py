@@ -249,9 +249,7 @@ def test_it_loses_its_majority_and_is_replaced(build, in_directory):
         archive.wait_for(set_all(cluster, keys, b"without-any-node"), 2)
         archiver.stop()
         assert_no_gap(archive)
-        [new] = cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False)
-        new.start()
-        eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+        [new] = cluster.start_replacement(survivor)
         archive.run("shard", "replace", 0, "--with", f"127.0.0.1:{new.port}", "--from", archive.location,
                     "-p", survivor.port, "--yes")
         assert eventually("the new shard serves", lambda: data_of(new)) == archive.data()
@@ -265,9 +263,7 @@ def test_points_form_after_another_shard_is_replaced(new_cluster, in_directory):
     archive.wait_for(write(cluster, shards=(0, 1)), 2)
     for shard in (2, 1):
         cluster.running(shard).kill()
-    [new] = cluster.prepare(1, f"--shard-of=127.0.0.1:{first.raft}", joins=False)
-    new.start()
-    eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+    [new] = cluster.start_replacement(first)
     eventually("the shard is replaced", lambda: cluster.control(
         "shard", "replace", 1, "--with", f"127.0.0.1:{new.port}", "--from", archive.location, "--exclude", 2,
         "--yes").returncode == 0)

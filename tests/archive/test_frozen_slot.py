@@ -18,10 +18,12 @@ def count_slots(node, kind):
 def stop_when_frozen(cluster, key):
     """Begins to move the key from shard 1 to shard 2, and leaves shard 2 paused before it accepts."""
     source, target = cluster.running(1), cluster.running(2)
+    other_key = cluster.key_in(1, "other")
     target.pause()
     number = cluster.running(0).ask("QUORUM", "MOVE-SLOTS", slot_of(key), 2)
     for _ in range(30):  # The two take turns, so that the move advances one step at a time.
         time.sleep(0.3)
+        source.ask("DEL", other_key)  # This write waits for a step that a slow disk has delayed.
         if count_slots(source, "frozen"):
             return number
         source.pause()
@@ -57,11 +59,12 @@ class Story:
         node.ask("SET", key, value)
         wait_until("the log is archived", lambda: self.archive.holders(value, "/log/"))
 
+    def return_slot(self):
+        assert self.cluster.await_move(self.move) == "done"
+        self.cluster.move(slot_of(self.moved), 1)
+
     def start_node(self):
-        [new] = self.cluster.prepare(1, f"--shard-of=127.0.0.1:{self.first.raft}", joins=False)
-        new.start()
-        eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
-        return new
+        return self.cluster.start_replacement(self.first)[0]
 
     def replace(self, shard, node, *words):
         return self.archive.run("shard", "replace", shard, "--with", f"127.0.0.1:{node.port}", "-p", self.first.port,
@@ -81,8 +84,7 @@ def story(build, in_directory):
 def test_a_slot_that_came_back_has_the_writes_of_the_move_target(story):
     cluster, archive = story.cluster, story.archive
     story.source.resume()
-    assert cluster.await_move(story.move) == "done"
-    cluster.move(slot_of(story.moved), 1)
+    story.return_slot()
     story.first.ask("MSET", story.moved, "later", story.kept, "later")
     archive.catch_up(cluster)
     story.archiver.stop()
@@ -111,3 +113,37 @@ def test_both_shards_of_the_move_are_lost(story, first):
         story.replace(2, story.start_node(), "--exclude", 1, "--yes")
     words = ("--until", story.accepted) if first == "target" else ("--exclude", 2)
     story.expect_all_writes(story.replace(1, story.start_node(), *words, "--yes"))
+
+
+def test_a_lost_target_has_returned_the_slot_after_the_archived_log_of_the_source_ends(story):
+    cluster, archive = story.cluster, story.archive
+    story.source.kill()  # It loses the target's reply, so the slot stays frozen.
+    story.target.pause()
+    story.source.restart()
+    story.write(story.source, cluster.key_in(1, "restart"), b"after the restart")
+    earlier_files = archive.names()
+    story.target.resume()
+    story.return_slot()
+    story.write(story.target, cluster.key_in(2), b"after the return")
+    story.archiver.kill()
+    story.source.kill()
+    story.target.kill()
+    for name in set(archive.names()) - {*earlier_files, *archive.names("shard-02")}:
+        archive.write(name, None)
+    story.expect_all_writes(story.replace(1, story.start_node(), "--exclude", 2, "--yes"))
+
+
+def test_a_time_that_the_clock_of_the_target_repeats_ends_in_a_warning(build, in_directory):
+    with Cluster(build, 3, options=PATIENT) as cluster:
+        clock = Clock(build, in_directory.directory).drive(cluster.shards[2])
+        cluster.running(2).restart()
+        cluster.settle()
+        story = Story(cluster, in_directory)
+        story.source.resume()
+        story.return_slot()
+        clock.set(-600)
+        story.write(story.target, cluster.key_in(2), b"after the step")
+        story.source.kill()
+        output = story.replace(1, story.start_node(), "--until", story.accepted, "--yes")
+        assert "is ambiguous" in output and "these writes will be lost" in output, output
+        assert story.first.ask("MGET", story.moved, story.kept) == [b"before the move", b"while frozen"]

@@ -295,9 +295,7 @@ def test_replacing_a_shard_warns_of_two_histories(build, in_directory):
             if "/forks/" in name:
                 archive.write(name, None)
         lost.kill()
-        [new] = cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False)
-        new.start()
-        eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+        [new] = cluster.start_replacement(survivor)
         output = archive.run("shard", "replace", number, "--with", f"127.0.0.1:{new.port}",
                              "--from", archive.location, "-p", survivor.port, "--dry-run")
     common = re.search(r"two copies of the cluster.*--until (\S+)", output)[1]
@@ -356,9 +354,7 @@ def test_an_admitted_clone_neither_changes_the_archive_nor_replaces_a_shard(buil
 
         def lose(owner, survivor, lost):
             lost.kill()
-            [new] = owner.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False)
-            new.start()
-            eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+            [new] = owner.start_replacement(survivor)
             return lambda source, *words, status=0: archive.run(
                 "shard", "replace", 1, "--with", f"127.0.0.1:{new.port}", "-p", survivor.port,
                 "--from", source, *words, status=status)

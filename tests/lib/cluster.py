@@ -372,6 +372,14 @@ class Cluster:
             self.settle()
         return nodes
 
+    def start_replacement(self, survivor: Node, size: int = 1) -> list[Node]:
+        """Starts nodes for `shard replace`, which may be unable to become a shard by themselves."""
+        nodes = self.prepare(size, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False)
+        for node in nodes:
+            node.start()
+        eventually("the new nodes have a leader", lambda: nodes[0].info("raft")["raft_leader_id"])
+        return nodes
+
     def add_shard(self, size: int = 1, *options: str) -> list[Node]:
         """Starts the first shard, or one more that has no slots yet."""
         return self.start(self.prepare(size, *options))

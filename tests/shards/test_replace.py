@@ -61,14 +61,6 @@ def interrupt_after_the_fence(cluster, shard, node, *words):
     assert command.returncode < 0, output.read_text()
 
 
-def start_waiting(nodes):
-    """Starts new nodes, which may be unable to become a shard by themselves."""
-    for node in nodes:
-        node.start()
-    eventually("the new nodes have a leader", lambda: nodes[0].info("raft")["raft_leader_id"])
-    return nodes
-
-
 def write_all_types(client, tag):
     client.ask("SET", f"{tag}text", "x" * 700000, "PX", 3600000)
     client.ask("HSET", f"{tag}small", "kept", 1, "timed", 2)
@@ -132,7 +124,7 @@ def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path)
         client.ask("SET", f"{tag}late", 1)
         token = client.ask("CLIENT", "INDEX")
 
-        new = start_waiting(cluster.prepare(3))
+        new = cluster.start_replacement(cluster.running(), 3)
         eventually("the new nodes register", lambda: new[0].shards()["standing"] == "member")
         assert "has a leader" in replace(cluster, 1, new[0], "--empty", "--yes", status=1)
         client.ask("CONFIG", "SET", "maxmemory", "1mb")
@@ -187,7 +179,7 @@ def test_an_encrypted_backup_replaces_a_shard_only_with_its_key(build, tmp_path)
         control(cluster, "backup", backup, "--encryption-key", right)
         assert b"saved value" not in backup.read_bytes()
         client.ask("MSET", keys[0], "later", keys[1], "later")
-        [old], [new] = cluster.shards[1], start_waiting(cluster.prepare(1))
+        [old], [new] = cluster.shards[1], cluster.start_replacement(cluster.running())
         eventually("the new node registers", lambda: new.shards()["standing"] == "member")
         old.kill()
         source = ("--from", backup, "--yes")
@@ -220,7 +212,7 @@ def test_an_archive_replaces_shards_while_its_archiver_runs(build, tmp_path):
         """Returns a function that replaces the shard from the archive."""
         survivor = nodes[1 - shard]
         nodes[shard].kill()
-        (nodes[shard],) = start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
+        (nodes[shard],) = cluster.start_replacement(survivor)
         return lambda *words, status=0: replace(cluster, shard, nodes[shard], "--from", archive, *keyed,
                                                 "-p", survivor.port, *words, status=status)
 
@@ -301,7 +293,7 @@ def test_neither_a_twin_nor_a_clock_step_leads_to_other_data(build, tmp_path):
             write(cluster, value)
         cluster.nodes[1].kill()
         write(restore(stack, "staging"), "staging")
-        [new] = start_waiting(cluster.prepare(1))
+        [new] = cluster.start_replacement(cluster.running())
 
         def run(*words, status=0):
             return replace(cluster, 1, new, "--from", *words, status=status)
@@ -387,8 +379,7 @@ def test_two_lost_shards_are_replaced_one_after_the_other(build):
         cluster.shards[2][0].kill()
         remnant = cluster.shards[2][1]
         eventually("shard 2 has no leader", lambda: remnant.info("raft")["raft_role"] != "leader")
-        (first,), (third,) = (start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}",
-                                                            joins=False)) for _ in range(2))
+        (first,), (third,) = (cluster.start_replacement(survivor) for _ in range(2))
         there = ("--empty", "--yes", "-p", survivor.port)
         assert "replace it first, with --exclude 2" in replace(cluster, 2, third, *there, status=1)
         assert "empty. All their keys are lost" in replace(cluster, 0, first, "--exclude", 2, *there)
@@ -423,7 +414,7 @@ def test_a_new_shard_0_knows_which_shards_were_drained(build):
         for node in (survivor, spare):
             eventually("the drain is known", lambda: node.shards()["shards"][2].get("drained"))
         cluster.shards[0][0].kill()
-        (first,) = start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
+        (first,) = cluster.start_replacement(survivor)
         replace(cluster, 0, first, "--empty", "--yes", "-p", survivor.port)
         assert first.shards()["shards"][2].get("drained")
 
@@ -459,11 +450,11 @@ def test_the_documented_rights_suffice_and_shard_0_needs_them_in_its_aclfile(bui
                                    "-p", survivor.port, "--user", "operator", REDISCLI_AUTH="secret")
 
         cluster.shards[0][0].kill()
-        (node,) = start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
+        (node,) = cluster.start_replacement(survivor)
         assert "NOAUTH" in replace_first(node).stderr
         node.kill()
         users.write_text(f"{users.read_text()}user operator {' '.join(rights)}\n")
-        (node,) = start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
+        (node,) = cluster.start_replacement(survivor)
         done = replace_first(node)
         assert done.returncode == 0, done.stdout + done.stderr
         assert node.ask("SET", key, 1) == b"OK"
@@ -477,7 +468,7 @@ def test_a_backup_of_version_0_4_replaces_a_shard(build, tmp_path):
         cluster.client().ask("SET", key, "saved")
         control(cluster, "backup", tmp_path / "backup")
         old.kill()
-        (new,) = start_waiting(cluster.prepare(1))
+        (new,) = cluster.start_replacement(cluster.running())
         done = quorumctl(build, "shard", "replace", 1, "-p", cluster.running().port, "--yes",
                          "--with", f"127.0.0.1:{new.port}", "--from", tmp_path / "backup")
         assert done.returncode == 0 and "warning" not in done.stderr, done.stdout + done.stderr

@@ -281,7 +281,7 @@ static void save(void)
             return;
         }
         save_site(target, &run.saved_target);
-        if (saved_shard_keep_accepted(&run.saved_target.shard, &run.saved.shard)) {
+        if (saved_shard_keep_accepted(&run.saved_target.shard.state, &run.saved.shard.state)) {
             run.replace.target = &run.saved_target;
         }
     }

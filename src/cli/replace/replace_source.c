@@ -170,10 +170,11 @@ static void list_relatives(const struct replace *replace, struct archived_shard 
     }
 }
 
-/* Rebuilds the requested state in a temporary file. out->is_open stays false if the archive lacks
- * that state. */
+/* Rebuilds the requested state in a temporary file, and reads its shard state. out->is_open stays
+ * false if the archive lacks that state. */
 static enum ctl_exit replay(const struct archive_source *archive, const struct replace *replace,
-                            struct archived_shard *shard, struct replayed_shard *out)
+                            struct archived_shard *shard, struct replayed_shard *out,
+                            struct shard_state *state)
 {
     const int descriptor = ctl_input_create(out->path);
     if (descriptor < 0) {
@@ -189,21 +190,29 @@ static enum ctl_exit replay(const struct archive_source *archive, const struct r
         answer = ctl_data_exit(state_db_open_still(&out->db, out->path));
         (void)unlink(out->path); /* The file needs no name once it is open. */
     }
-    return answer;
+    return answer == CTL_OK && out->is_open
+               ? ctl_data_exit(ctl_parts_read_state(&out->db, archive->location, state))
+               : answer;
+}
+
+static void close_replayed(struct replayed_shard *shard)
+{
+    if (shard->is_open) {
+        state_db_close(&shard->db, false);
+    }
+    *shard = (struct replayed_shard){.is_open = false};
 }
 
 static enum ctl_exit add_replayed(struct replace_source *source, const struct replace *replace,
-                                  const struct archived_shard *shard, struct state_db *db)
+                                  const struct archived_shard *shard, struct state_db *db,
+                                  const struct shard_state *state)
 {
     const char *given = source->request.place.location;
-    struct shard_state state;
-    enum ctl_exit answer = ctl_data_exit(ctl_parts_read_state(db, given, &state));
     /* A group that was removed from one cluster may have joined another. */
-    if (answer == CTL_OK && state.standing != SHARD_ALONE &&
-        !shard_id_equals(&state.cluster, &replace->cluster)) {
+    if (state->standing != SHARD_ALONE && !shard_id_equals(&state->cluster, &replace->cluster)) {
         return refuse_foreign(given);
     }
-    answer = answer == CTL_OK ? add_saved(source, given, db, &state, replace) : answer;
+    const enum ctl_exit answer = add_saved(source, given, db, state, replace);
     if (answer == CTL_OK && shard->until.is_time) {
         source->times_ms[source->count - 1] = shard->time_ms;
     }
@@ -225,62 +234,62 @@ static bool may_have_left(const struct shard_state *lost, const struct replace *
             target->state.move.phase != MOVE_IMPORTING);
 }
 
-/* A target that is lost too has kept the slots to its end, so its newest data counts by default. */
-static struct ctl_moment find_target_moment(const struct replace_source *source,
-                                            const struct replace *replace, uint32_t target)
+/* Adds the state of the move's target at that moment, if it has accepted the frozen slots. Sets
+ * is_known if the archive has a state there, and the target's log goes on after it. */
+static enum ctl_exit try_target(struct replace_source *source, const struct replace *replace,
+                                struct ctl_moment until, bool *is_known)
 {
-    const bool is_lost = (replace->also_lost >> target & 1) != 0;
-    return source->until.is_time || (is_lost && source->until.index == 0)
-               ? source->until
-               : (struct ctl_moment){.is_time = true, .unix_ms = source->times_ms[0]};
+    const struct shard_state *lost = &source->saved[0].state;
+    struct archived_shard shard = {.number = lost->move_partner, .until = until};
+    struct shard_state state;
+    const enum ctl_exit answer =
+        replay(&source->request.place, replace, &shard, &source->target, &state);
+    const bool has_state = answer == CTL_OK && source->target.is_open;
+    *is_known = has_state && !shard.is_end;
+    if (has_state && saved_shard_keep_accepted(&state, lost)) {
+        return add_replayed(source, replace, &shard, &source->target.db, &state);
+    }
+    close_replayed(&source->target);
+    /* After damage or an ambiguous time, another run would fail too. The frozen copy is usable. */
+    return answer == CTL_NO || shard.is_ambiguous ? CTL_OK : answer;
 }
 
-/* The frozen copy of the slots lacks the target's writes. So this puts the target's state before it
- * in saved[], because a slot is loaded from the first state that owns it. */
+/* The frozen copy lacks the writes of the move's target, so the target's copy replaces it. */
 static enum ctl_exit add_target(struct replace_source *source, const struct replace *replace)
 {
-    const struct saved_shard lost = source->saved[0];
-    const int64_t lost_ms = source->times_ms[0];
-    const enum replace_origin origin = source->origin;
-    const uint32_t number = lost.state.move_partner;
-    struct archived_shard shard = {.number = number,
-                                   .until = find_target_moment(source, replace, number)};
-    enum ctl_exit answer = replay(&source->request.place, replace, &shard, &source->target);
-    const bool has_state = answer == CTL_OK && source->target.is_open;
-    if (has_state) {
-        answer = add_replayed(source, replace, &shard, &source->target.db);
-    } else if (answer == CTL_NO || shard.is_ambiguous) {
-        answer = CTL_OK; /* Another run would fail too, and the frozen copy is still usable. */
+    struct shard_state *lost = &source->saved[0].state;
+    const struct ctl_moment saved = {.is_time = true, .unix_ms = source->times_ms[0]};
+    const bool wants_newest = !source->until.is_time && source->until.index == 0;
+    bool is_known = false;
+    enum ctl_exit answer = CTL_OK;
+    /* A target that is lost too may have served the slots until the end of its log. */
+    if (wants_newest && (replace->also_lost >> lost->move_partner & 1) != 0) {
+        answer = try_target(source, replace, source->until, &is_known);
     }
-    if (answer != CTL_OK) {
-        return answer;
+    if (answer == CTL_OK && !source->target.is_open) {
+        answer =
+            try_target(source, replace, source->until.is_time ? source->until : saved, &is_known);
     }
-    if (has_state && saved_shard_keep_accepted(&source->saved[1], &lost)) {
-        source->saved[0] = source->saved[1];
-        source->times_ms[0] = source->times_ms[1];
-        source->saved[1] = lost;
-        source->times_ms[1] = lost_ms;
-        return CTL_OK;
-    }
-    source->count = 1;
-    source->origin = origin;
-    if (!has_state || shard.is_end) {
+    if (answer == CTL_OK && source->target.is_open) {
+        slot_set_remove(&lost->owned, &source->saved[1].state.owned);
+    } else if (answer == CTL_OK && !is_known) {
         (void)shard_complain("warning: at the time of the saved data, some slots were moving to "
                              "shard %u, and the archive cannot restore that shard as of that time. "
                              "If it had already written to those slots, these writes will be lost",
-                             number);
+                             lost->move_partner);
     }
-    return CTL_OK;
+    return answer;
 }
 
 static enum ctl_exit use_log(struct replace_source *source, struct replace *replace,
                              struct archived_shard *shard)
 {
-    enum ctl_exit answer = replay(&source->request.place, replace, shard, &source->lost);
+    struct shard_state state;
+    enum ctl_exit answer = replay(&source->request.place, replace, shard, &source->lost, &state);
     if (answer != CTL_OK || !source->lost.is_open) {
         return answer;
     }
-    answer = add_replayed(source, replace, shard, &source->lost.db);
+    answer = add_replayed(source, replace, shard, &source->lost.db, &state);
     source->earlier_ms = shard->earlier_ms;
     replace->saved_count = source->count;
     return answer == CTL_OK && may_have_left(&source->saved[0].state, replace)
@@ -346,10 +355,6 @@ enum ctl_exit replace_source_open(struct replace_source *source, struct replace 
 void replace_source_close(struct replace_source *source)
 {
     source_close(&source->backup);
-    if (source->lost.is_open) {
-        state_db_close(&source->lost.db, false);
-    }
-    if (source->target.is_open) {
-        state_db_close(&source->target.db, false);
-    }
+    close_replayed(&source->lost);
+    close_replayed(&source->target);
 }

@@ -156,13 +156,13 @@ enum result saved_shard_visit(const struct saved_shard *shard, const struct slot
     return result;
 }
 
-bool saved_shard_keep_accepted(struct saved_shard *target, const struct saved_shard *source)
+bool saved_shard_keep_accepted(struct shard_state *target, const struct shard_state *source)
 {
-    struct slot_set others = target->state.owned;
+    struct slot_set others = target->owned;
     /* A state that predates the move can own these slots only from an earlier time. */
-    if (target->state.move.number >= source->state.move.number) {
-        slot_set_remove(&others, &source->state.move_slots);
+    if (target->move.number >= source->move.number) {
+        slot_set_remove(&others, &source->move_slots);
     }
-    slot_set_remove(&target->state.owned, &others);
-    return slot_set_count(&target->state.owned) > 0;
+    slot_set_remove(&target->owned, &others);
+    return slot_set_count(&target->owned) > 0;
 }
