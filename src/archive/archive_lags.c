@@ -311,7 +311,8 @@ bool archive_lags_read_log(struct archive_lags *lags, struct archive *archive,
     for (uint32_t at = 0; is_read && at < later->point.count; at++) {
         const struct archive_part *part = &later->point.parts[at];
         const struct archive_part *last = &lags->shards[part->group.number].last;
-        /* A point that omits the shard may have recorded its step, if there were two archivers. */
+        /* With two archivers, a point that omits this shard may have recorded the shard's clock
+         * step. So the log of a returning shard is read. */
         const bool returns = archive_point_group_part(&point->point, &part->group) == NULL;
         if (!shard_id_equals(&last->group.id, &part->group.id)) {
             is_read = !leg.has_recorded_step ||

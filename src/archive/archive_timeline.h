@@ -39,7 +39,8 @@ static inline bool timed_point_is_late(const struct timed_point *timed, uint32_t
 }
 
 /* These return a bit for each shard whose mark is late, or is not. A shard that the point omits is
- * in neither set. Nor is shard 0 if its part is reused, because that has the others' time. */
+ * in neither set. The same holds for a reused part of shard 0, because the archiver copies its time
+ * from the other shards. */
 uint64_t timed_point_late_shards(const struct timed_point *timed);
 uint64_t timed_point_punctual_shards(const struct timed_point *timed);
 

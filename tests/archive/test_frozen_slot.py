@@ -15,12 +15,12 @@ def count_slots(node, kind):
     return int(node.info()[f"shard_slots_{kind}"])
 
 
-def stop_when_frozen(cluster, key):
-    """Begins to move the key from shard 1 to shard 2, and leaves shard 2 paused before it accepts."""
+def stop_when_frozen(cluster, slots):
+    """Begins to move the slots from shard 1 to shard 2, and leaves shard 2 paused before it accepts."""
     source, target = cluster.running(1), cluster.running(2)
     other_key = cluster.key_in(1, "other")
     target.pause()
-    number = cluster.running(0).ask("QUORUM", "MOVE-SLOTS", slot_of(key), 2)
+    number = cluster.running(0).ask("QUORUM", "MOVE-SLOTS", slots, 2)
     for _ in range(30):  # The two take turns, so that the move advances one step at a time.
         time.sleep(0.3)
         source.ask("DEL", other_key)  # This write waits for a step that a slow disk has delayed.
@@ -37,23 +37,23 @@ def stop_when_frozen(cluster, key):
 class Story:
     """Shard 2 has accepted a slot and written to it, while shard 1 is paused with its frozen copy."""
 
-    def __init__(self, cluster, archive):
+    def __init__(self, cluster, archive, more_slots=0):
         self.cluster, self.archive, self.first = cluster, archive, cluster.running(0)
         self.source, self.target = cluster.running(1), cluster.running(2)
         self.moved, self.kept = cluster.key_in(1, "moved"), cluster.key_in(1, "kept")
         self.archiver = archive.follow(cluster)
-        clock = Clock(archive.build, archive.directory)
+        self.clock = Clock(archive.build, archive.directory)
         self.first.ask("MSET", self.moved, "before the move", self.kept, "before the move")
         archive.catch_up(cluster)
-        self.move = stop_when_frozen(cluster, self.moved)
+        self.move = stop_when_frozen(cluster, f"{slot_of(self.moved)}-{slot_of(self.moved) + more_slots}")
         self.write(self.source, self.kept, b"while frozen")
-        self.unaccepted = clock.now()
+        self.unaccepted = self.clock.now()
         self.earlier_files = archive.names("shard-02")
         self.source.pause()
         self.target.resume()
         eventually("the target accepts", lambda: count_slots(self.target, "importing") == 0)
         self.write(self.target, self.moved, b"in the target")
-        self.accepted = clock.now()
+        self.accepted = self.clock.now()
 
     def write(self, node, key, value):
         node.ask("SET", key, value)
@@ -76,9 +76,9 @@ class Story:
 
 
 @pytest.fixture
-def story(build, in_directory):
+def story(build, in_directory, request):
     with Cluster(build, 3, options=PATIENT) as cluster:
-        yield Story(cluster, in_directory)
+        yield Story(cluster, in_directory, getattr(request, "param", 0))
 
 
 def test_a_slot_that_came_back_has_the_writes_of_the_move_target(story):
@@ -115,7 +115,9 @@ def test_both_shards_of_the_move_are_lost(story, first):
     story.expect_all_writes(story.replace(1, story.start_node(), *words, "--yes"))
 
 
-def test_a_lost_target_has_returned_the_slot_after_the_archived_log_of_the_source_ends(story):
+@pytest.mark.parametrize(("story", "has_until"), [(0, False), (1, False), (0, True)], indirect=["story"],
+                         ids=["all-slots", "one-of-two-slots", "until"])
+def test_the_slot_came_back_after_the_archived_log_of_the_source_ends(story, has_until):
     cluster, archive = story.cluster, story.archive
     story.source.kill()  # It loses the target's reply, so the slot stays frozen.
     story.target.pause()
@@ -125,12 +127,14 @@ def test_a_lost_target_has_returned_the_slot_after_the_archived_log_of_the_sourc
     story.target.resume()
     story.return_slot()
     story.write(story.target, cluster.key_in(2), b"after the return")
+    words = ("--until", story.clock.now()) if has_until else ()
+    story.write(story.target, cluster.key_in(2), b"at the end")
     story.archiver.kill()
     story.source.kill()
     story.target.kill()
     for name in set(archive.names()) - {*earlier_files, *archive.names("shard-02")}:
         archive.write(name, None)
-    story.expect_all_writes(story.replace(1, story.start_node(), "--exclude", 2, "--yes"))
+    story.expect_all_writes(story.replace(1, story.start_node(), *words, "--exclude", 2, "--yes"))
 
 
 def test_a_time_that_the_clock_of_the_target_repeats_ends_in_a_warning(build, in_directory):

@@ -18,7 +18,7 @@ struct archived_shard {
     /* The results: */
     uint64_t index;        /* 0: the archive has no such state, so no file was written */
     int64_t time_ms;       /* if until is a time: that of its last entry */
-    bool is_end;           /* The log ends or has a gap before the wanted time. */
+    bool is_end;           /* The log ends or has a gap before the time, or until is not a time. */
     bool is_ambiguous;     /* The fetch has failed because a clock repeated or skipped the time. */
     struct shard_id found; /* the group */
     struct shard_id cluster; /* the folder that has it */

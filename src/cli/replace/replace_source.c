@@ -200,7 +200,7 @@ static void close_replayed(struct replayed_shard *shard)
     if (shard->is_open) {
         state_db_close(&shard->db, false);
     }
-    *shard = (struct replayed_shard){.is_open = false};
+    shard->is_open = false;
 }
 
 static enum ctl_exit add_replayed(struct replace_source *source, const struct replace *replace,
@@ -219,8 +219,8 @@ static enum ctl_exit add_replayed(struct replace_source *source, const struct re
     return answer;
 }
 
-/* Whether the new shard gets slots that are frozen in the lost shard's state, and that the move's
- * target may have served. A target that is still importing them has never served them. */
+/* Whether the new shard would get the frozen copy of slots that the move's target may have served.
+ * A target that is still importing them has never served them. */
 static bool may_have_left(const struct shard_state *lost, const struct replace *replace)
 {
     if (lost->move.phase != MOVE_FROZEN) {
@@ -229,50 +229,52 @@ static bool may_have_left(const struct shard_state *lost, const struct replace *
     const struct replacement_report *target = replace->survivors[lost->move_partner];
     struct slot_set slots;
     replace_find_slots(replace, &slots);
+    struct slot_set from_elsewhere = slots;
+    slot_set_remove(&from_elsewhere, &lost->owned);
+    slot_set_remove(&slots, &from_elsewhere);
     return slot_set_overlaps(&slots, &lost->move_slots) &&
            (target == NULL || target->state.move.number != lost->move.number ||
             target->state.move.phase != MOVE_IMPORTING);
 }
 
-/* Adds the state of the move's target at that moment, if it has accepted the frozen slots. Sets
- * is_known if the archive has a state there, and the target's log goes on after it. */
+/* Replays the move's target as of until. The frozen slots that it owns there come from that state
+ * instead of the lost shard's. Sets *has_gap if until is a time that the archive does not cover. */
 static enum ctl_exit try_target(struct replace_source *source, const struct replace *replace,
-                                struct ctl_moment until, bool *is_known)
+                                struct ctl_moment until, struct replayed_shard *out, bool *has_gap)
 {
-    const struct shard_state *lost = &source->saved[0].state;
+    struct shard_state *lost = &source->saved[0].state;
     struct archived_shard shard = {.number = lost->move_partner, .until = until};
     struct shard_state state;
-    const enum ctl_exit answer =
-        replay(&source->request.place, replace, &shard, &source->target, &state);
-    const bool has_state = answer == CTL_OK && source->target.is_open;
-    *is_known = has_state && !shard.is_end;
+    const enum ctl_exit answer = replay(&source->request.place, replace, &shard, out, &state);
+    const bool has_state = answer == CTL_OK && out->is_open;
+    *has_gap |= until.is_time && (!has_state || shard.is_end);
     if (has_state && saved_shard_keep_accepted(&state, lost)) {
-        return add_replayed(source, replace, &shard, &source->target.db, &state);
+        slot_set_remove(&lost->owned, &state.owned);
+        return add_replayed(source, replace, &shard, &out->db, &state);
     }
-    close_replayed(&source->target);
-    /* After damage or an ambiguous time, another run would fail too. The frozen copy is usable. */
+    close_replayed(out);
+    /* Damage and an ambiguous time are not errors here, because repeating the command would not
+     * help, and the frozen copy is still usable. */
     return answer == CTL_NO || shard.is_ambiguous ? CTL_OK : answer;
 }
 
 /* The frozen copy lacks the writes of the move's target, so the target's copy replaces it. */
 static enum ctl_exit add_target(struct replace_source *source, const struct replace *replace)
 {
-    struct shard_state *lost = &source->saved[0].state;
-    const struct ctl_moment saved = {.is_time = true, .unix_ms = source->times_ms[0]};
-    const bool wants_newest = !source->until.is_time && source->until.index == 0;
-    bool is_known = false;
+    const struct shard_state *lost = &source->saved[0].state;
+    const bool is_lost_too = (replace->also_lost >> lost->move_partner & 1) != 0;
+    bool has_gap = false;
     enum ctl_exit answer = CTL_OK;
-    /* A target that is lost too may have served the slots until the end of its log. */
-    if (wants_newest && (replace->also_lost >> lost->move_partner & 1) != 0) {
-        answer = try_target(source, replace, source->until, &is_known);
+    /* Without --until, a target that is lost too may have served the slots until its log ends. */
+    if (source->until.is_time || (is_lost_too && source->until.index == 0)) {
+        answer = try_target(source, replace, source->until, &source->targets[0], &has_gap);
     }
-    if (answer == CTL_OK && !source->target.is_open) {
-        answer =
-            try_target(source, replace, source->until.is_time ? source->until : saved, &is_known);
+    /* If the lost shard's archived log ends early, slots may have left the target since then. */
+    if (answer == CTL_OK && may_have_left(lost, replace)) {
+        const struct ctl_moment saved = {.is_time = true, .unix_ms = source->times_ms[0]};
+        answer = try_target(source, replace, saved, &source->targets[1], &has_gap);
     }
-    if (answer == CTL_OK && source->target.is_open) {
-        slot_set_remove(&lost->owned, &source->saved[1].state.owned);
-    } else if (answer == CTL_OK && !is_known) {
+    if (answer == CTL_OK && has_gap && may_have_left(lost, replace)) {
         (void)shard_complain("warning: at the time of the saved data, some slots were moving to "
                              "shard %u, and the archive cannot restore that shard as of that time. "
                              "If it had already written to those slots, these writes will be lost",
@@ -356,5 +358,6 @@ void replace_source_close(struct replace_source *source)
 {
     source_close(&source->backup);
     close_replayed(&source->lost);
-    close_replayed(&source->target);
+    close_replayed(&source->targets[0]);
+    close_replayed(&source->targets[1]);
 }

@@ -17,9 +17,10 @@ struct replayed_shard {
 struct replace_source {
     struct source backup; /* its parts are NULL if the archived log is enough */
     struct replayed_shard lost;
-    struct replayed_shard target; /* of a move for which the lost shard had frozen slots */
-    struct saved_shard saved[2 + LIMIT_SHARDS];
-    int64_t times_ms[2 + LIMIT_SHARDS]; /* of each, as Unix time */
+    /* The target of a move for which the lost shard had frozen slots, at up to two times. */
+    struct replayed_shard targets[2];
+    struct saved_shard saved[3 + LIMIT_SHARDS];
+    int64_t times_ms[3 + LIMIT_SHARDS]; /* of each, as Unix time */
     uint32_t count;
     enum replace_origin origin; /* the gravest among them */
     /* The caller sets these three. */

@@ -159,7 +159,8 @@ enum result saved_shard_visit(const struct saved_shard *shard, const struct slot
 bool saved_shard_keep_accepted(struct shard_state *target, const struct shard_state *source)
 {
     struct slot_set others = target->owned;
-    /* A state that predates the move can own these slots only from an earlier time. */
+    /* A target state from before the move has accepted nothing. If it owns these slots, its copy is
+     * older than the source's. */
     if (target->move.number >= source->move.number) {
         slot_set_remove(&others, &source->move_slots);
     }
