@@ -1,4 +1,4 @@
-"""test_frozen_slot.py -- replaces a shard as of a time at which it had frozen a slot for a move."""
+"""test_frozen_slot.py -- replaces a shard from an archive while its slots move."""
 
 import re
 import time
@@ -45,6 +45,7 @@ class Story:
         self.clock = Clock(archive.build, archive.directory)
         self.first.ask("MSET", self.moved, "before the move", self.kept, "before the move")
         archive.catch_up(cluster)
+        self.unmoved_files = archive.names()
         self.move = stop_when_frozen(cluster, f"{slot_of(self.moved)}-{slot_of(self.moved) + more_slots}")
         self.write(self.source, self.kept, b"while frozen")
         self.unaccepted = self.clock.now()
@@ -63,6 +64,14 @@ class Story:
         assert self.cluster.await_move(self.move) == "done"
         self.cluster.move(slot_of(self.moved), 1)
 
+    def lose_both_shards(self, kept_files):
+        """Also deletes what the archive has got since those files, except for the target's."""
+        self.archiver.kill()
+        self.source.kill()
+        self.target.kill()
+        for name in set(self.archive.names()) - {*kept_files, *self.archive.names("shard-02")}:
+            self.archive.write(name, None)
+
     def start_node(self):
         return self.cluster.start_replacement(self.first)[0]
 
@@ -70,8 +79,8 @@ class Story:
         return self.archive.run("shard", "replace", shard, "--with", f"127.0.0.1:{node.port}", "-p", self.first.port,
                                 "--from", self.archive.location, *words)
 
-    def expect_all_writes(self, output):
-        assert self.first.ask("MGET", self.moved, self.kept) == [b"in the target", b"while frozen"]
+    def expect_all_writes(self, output, kept=b"while frozen"):
+        assert self.first.ask("MGET", self.moved, self.kept) == [b"in the target", kept]
         assert re.search(rf"1 slot \({slot_of(self.moved)}\): .* when shard 2 had them", output), output
 
 
@@ -104,15 +113,28 @@ def test_a_slot_that_came_back_has_the_writes_of_the_move_target(story):
     story.expect_all_writes(story.replace(1, new, "--until", story.accepted, "--yes"))
 
 
+@pytest.mark.parametrize("is_archived", [True, False], ids=["archived", "unarchived"])
 @pytest.mark.parametrize("first", ["source", "target"])
-def test_both_shards_of_the_move_are_lost(story, first):
-    story.archiver.kill()
-    story.source.kill()
-    story.target.kill()
+def test_both_shards_of_the_move_are_lost(story, first, is_archived):
+    story.lose_both_shards(story.archive.names() if is_archived else story.unmoved_files)
     if first == "target":
         story.replace(2, story.start_node(), "--exclude", 1, "--yes")
-    words = ("--until", story.accepted) if first == "target" else ("--exclude", 2)
-    story.expect_all_writes(story.replace(1, story.start_node(), *words, "--yes"))
+    words = ("--exclude", 2) if first == "source" else ("--until", story.accepted) if is_archived else ()
+    story.expect_all_writes(story.replace(1, story.start_node(), *words, "--yes"),
+                            b"while frozen" if is_archived else b"before the move")
+
+
+def test_a_shard_that_is_lost_again_keeps_its_writes_since_the_move_was_rolled_back(story):
+    story.source.kill()
+    story.target.kill()
+    story.replace(1, new := story.start_node(), "--exclude", 2, "--yes")
+    story.write(new, story.moved, b"after the rollback")
+    wait_until("the new nodes have a snapshot", lambda: len({
+        name.split("/snapshots/")[0] for name in story.archive.names("shard-01") if "/snapshots/" in name}) == 2)
+    story.archiver.kill()
+    new.kill()
+    story.replace(1, story.start_node(), "--exclude", 2, "--yes")
+    assert story.first.ask("GET", story.moved) == b"after the rollback"
 
 
 @pytest.mark.parametrize(("story", "has_until"), [(0, False), (1, False), (0, True)], indirect=["story"],
@@ -129,11 +151,7 @@ def test_the_slot_came_back_after_the_archived_log_of_the_source_ends(story, has
     story.write(story.target, cluster.key_in(2), b"after the return")
     words = ("--until", story.clock.now()) if has_until else ()
     story.write(story.target, cluster.key_in(2), b"at the end")
-    story.archiver.kill()
-    story.source.kill()
-    story.target.kill()
-    for name in set(archive.names()) - {*earlier_files, *archive.names("shard-02")}:
-        archive.write(name, None)
+    story.lose_both_shards(earlier_files)
     story.expect_all_writes(story.replace(1, story.start_node(), *words, "--exclude", 2, "--yes"))
 
 
@@ -151,3 +169,35 @@ def test_a_time_that_the_clock_of_the_target_repeats_ends_in_a_warning(build, in
         output = story.replace(1, story.start_node(), "--until", story.accepted, "--yes")
         assert "is ambiguous" in output and "these writes will be lost" in output, output
         assert story.first.ask("MGET", story.moved, story.kept) == [b"before the move", b"while frozen"]
+
+
+def test_a_slot_that_came_later_has_no_writes_after_the_wanted_time(build, in_directory):
+    """Shard 2 marks a point late, so that point has a write of shard 2 from after the time."""
+    with Cluster(build, 3, options=PATIENT) as cluster:
+        key, donor = cluster.key_in(2), cluster.running(2)
+        in_directory.follow(cluster)
+        donor.ask("SET", key, "good")
+        in_directory.catch_up(cluster)
+        with donor.client() as client:
+            client.ask("PING")
+            donor.pause()
+            time.sleep(2.5)
+            until = Clock(build, in_directory.directory).now()
+            client.send("SET", key, "bad")
+            donor.resume()
+            assert client.read() == b"OK"
+        cluster.move(slot_of(key), 1)
+        in_directory.catch_up(cluster)
+        cluster.running(1).kill()
+        [new] = cluster.start_replacement(cluster.running())
+        output = in_directory.run("shard", "replace", 1, "--with", f"127.0.0.1:{new.port}", "-p", donor.port,
+                                  "--from", in_directory.location, "--until", until, "--yes")
+        assert donor.ask("GET", key) == b"good", output
+        assert all(shown.replace(" ", "T") <= until for shown in re.findall(r"the data of (.*?Z)", output)), output
+
+
+def test_a_target_that_serves_keeps_the_slot_although_it_is_excluded(story):
+    story.source.kill()
+    output = story.replace(1, story.start_node(), "--exclude", 2, "--yes")
+    assert "--exclude 2 is ignored" in output and "to shard 2 is completed" in output, output
+    assert story.first.ask("MGET", story.moved, story.kept) == [b"in the target", b"while frozen"]

@@ -281,7 +281,9 @@ static void save(void)
             return;
         }
         save_site(target, &run.saved_target);
-        if (saved_shard_keep_accepted(&run.saved_target.shard.state, &run.saved.shard.state)) {
+        const struct shard_state *lost = &run.saved.shard.state;
+        if (saved_shard_keep_accepted(&run.saved_target.shard.state, lost->move.number,
+                                      &lost->move_slots)) {
             run.replace.target = &run.saved_target;
         }
     }

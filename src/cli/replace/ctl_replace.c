@@ -175,8 +175,16 @@ static enum ctl_exit run_job(struct job *job)
     if (ctl_shards_find(&job->link.view, replace->shard) == NULL) {
         return shard_complain(REPLACE_NO_SUCH_SHARD, replace->shard);
     }
-    if (replace_link_finds_leader(&job->link)) {
+    if (replace_link_finds_leader(&job->link, replace->shard)) {
         return shard_complain(REPLACE_NOT_LOST, replace->shard);
+    }
+    /* A shard that serves must take part, because it may have accepted slots or hold locks. */
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if ((replace->also_lost >> i & 1) != 0 && replace_link_finds_leader(&job->link, i)) {
+            replace->also_lost &= ~(UINT64_C(1) << i);
+            (void)shard_complain("warning: shard %u has a leader, so --exclude %u is ignored", i,
+                                 i);
+        }
     }
     job->link.patience_ms = SURVEY_PATIENCE_MS;
     if (!replace_survey(replace)) {

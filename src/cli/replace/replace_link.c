@@ -60,12 +60,12 @@ void replace_link_close(struct replace_link *link)
 
 /* ---- The former nodes ---- */
 
-bool replace_link_finds_leader(const struct replace_link *link)
+bool replace_link_finds_leader(const struct replace_link *link, uint32_t shard)
 {
-    const struct ctl_shard *lost = ctl_shards_find(&link->view, link->lost_shard);
+    const struct ctl_shard *lost = ctl_shards_find(&link->view, shard);
     const struct ctl_shards *group = &link->group.view;
     if (lost == NULL || !lost->is_online ||
-        (group->standing != CTL_STANDING_ALONE && group->own == link->lost_shard)) {
+        (group->standing != CTL_STANDING_ALONE && group->own == shard)) {
         return false;
     }
     char error[CTL_ERROR_BYTES];

@@ -19,9 +19,8 @@ bool replace_link_open(struct replace_link *link, const struct ctl_target *survi
                        const struct ctl_target *new_node);
 void replace_link_close(struct replace_link *link);
 
-/* Whether the named survivor hears from the lost shard, and other nodes than the new ones lead it.
- */
-bool replace_link_finds_leader(const struct replace_link *link);
+/* Whether the named survivor hears from the shard, and other nodes than the new ones lead it. */
+bool replace_link_finds_leader(const struct replace_link *link, uint32_t shard);
 
 /* Looks at the lost shard's addresses for a node that runs with the data of this Raft group. */
 bool replace_link_find_remnant(const struct replace_link *link, const struct shard_id *group,

@@ -219,66 +219,86 @@ static enum ctl_exit add_replayed(struct replace_source *source, const struct re
     return answer;
 }
 
-/* Whether the new shard would get the frozen copy of slots that the move's target may have served.
- * A target that is still importing them has never served them. */
-static bool may_have_left(const struct shard_state *lost, const struct replace *replace)
+/* Whether the new shard gets slots of the move that no state of a target has supplied yet. */
+static bool needs_target(const struct replace_source *source, const struct replace *replace,
+                         const struct catalog_move *move)
 {
-    if (lost->move.phase != MOVE_FROZEN) {
-        return false;
-    }
-    const struct replacement_report *target = replace->survivors[lost->move_partner];
     struct slot_set slots;
     replace_find_slots(replace, &slots);
-    struct slot_set from_elsewhere = slots;
-    slot_set_remove(&from_elsewhere, &lost->owned);
-    slot_set_remove(&slots, &from_elsewhere);
-    return slot_set_overlaps(&slots, &lost->move_slots) &&
-           (target == NULL || target->state.move.number != lost->move.number ||
-            target->state.move.phase != MOVE_IMPORTING);
+    for (uint32_t i = 1; i < source->count; i++) {
+        slot_set_remove(&slots, &source->saved[i].state.owned);
+    }
+    return slot_set_overlaps(&slots, &move->slots);
 }
 
-/* Replays the move's target as of until. The frozen slots that it owns there come from that state
- * instead of the lost shard's. Sets *has_gap if until is a time that the archive does not cover. */
+/* Replays that state of the move's target. The slots that it has accepted come from there instead
+ * of from the lost shard. Sets *has_gap if the archive does not cover the wanted time. */
 static enum ctl_exit try_target(struct replace_source *source, const struct replace *replace,
-                                struct ctl_moment until, struct replayed_shard *out, bool *has_gap)
+                                const struct catalog_move *move, struct archived_shard shard,
+                                bool *has_gap)
 {
-    struct shard_state *lost = &source->saved[0].state;
-    struct archived_shard shard = {.number = lost->move_partner, .until = until};
+    struct replayed_shard *out = &source->replayed[source->count];
     struct shard_state state;
+    shard.number = move->to;
     const enum ctl_exit answer = replay(&source->request.place, replace, &shard, out, &state);
     const bool has_state = answer == CTL_OK && out->is_open;
-    *has_gap |= until.is_time && (!has_state || shard.is_end);
-    if (has_state && saved_shard_keep_accepted(&state, lost)) {
-        slot_set_remove(&lost->owned, &state.owned);
+    *has_gap |= !has_state || shard.is_end;
+    if (has_state && saved_shard_keep_accepted(&state, move->number, &move->slots)) {
+        slot_set_remove(&source->saved[0].state.owned, &state.owned);
         return add_replayed(source, replace, &shard, &out->db, &state);
     }
     close_replayed(out);
     /* Damage and an ambiguous time are not errors here, because repeating the command would not
-     * help, and the frozen copy is still usable. */
+     * help, and the lost shard's copy is still usable. */
     return answer == CTL_NO || shard.is_ambiguous ? CTL_OK : answer;
 }
 
-/* The frozen copy lacks the writes of the move's target, so the target's copy replaces it. */
-static enum ctl_exit add_target(struct replace_source *source, const struct replace *replace)
+/* A move is rolled back if both of its shards are lost. Its target may have served the slots until
+ * then, even if the source's archived log ends before it froze them. */
+static enum ctl_exit add_lost_target(struct replace_source *source, const struct replace *replace)
+{
+    const struct move_report *own = &source->saved[0].state.move;
+    struct archived_shard shard = {.until = source->until};
+    const struct catalog_move *move = replace_find_lost_move(replace, &shard.group);
+    bool has_gap = false; /* The log of a lost shard always ends, so this needs no warning. */
+    if (move == NULL || (!source->until.is_time && source->until.index != 0) ||
+        (own->number == move->number && own->phase == MOVE_THAWED)) {
+        return CTL_OK;
+    }
+    return try_target(source, replace, move, shard, &has_gap);
+}
+
+/* If the lost shard's state has frozen slots, it lacks the writes that their target has made. */
+static enum ctl_exit add_frozen_target(struct replace_source *source, const struct replace *replace)
 {
     const struct shard_state *lost = &source->saved[0].state;
-    const bool is_lost_too = (replace->also_lost >> lost->move_partner & 1) != 0;
+    if (lost->move.phase != MOVE_FROZEN) {
+        return CTL_OK;
+    }
+    const struct replacement_report *target = replace->survivors[lost->move_partner];
+    if (target != NULL && target->state.move.number == lost->move.number &&
+        target->state.move.phase == MOVE_IMPORTING) {
+        return CTL_OK; /* It has never served them. */
+    }
+    const struct catalog_move move = {
+        .number = lost->move.number, .to = lost->move_partner, .slots = lost->move_slots};
+    /* If the lost shard's archived log ends early, slots may have left the target between that end
+     * and the time of --until. So both times are tried. */
+    const struct ctl_moment times[] = {source->until,
+                                       {.is_time = true, .unix_ms = source->times_ms[0]}};
     bool has_gap = false;
     enum ctl_exit answer = CTL_OK;
-    /* Without --until, a target that is lost too may have served the slots until its log ends. */
-    if (source->until.is_time || (is_lost_too && source->until.index == 0)) {
-        answer = try_target(source, replace, source->until, &source->targets[0], &has_gap);
+    for (size_t i = 0; answer == CTL_OK && i < 2 && needs_target(source, replace, &move); i++) {
+        if (times[i].is_time) {
+            const struct archived_shard shard = {.until = times[i]};
+            answer = try_target(source, replace, &move, shard, &has_gap);
+        }
     }
-    /* If the lost shard's archived log ends early, slots may have left the target since then. */
-    if (answer == CTL_OK && may_have_left(lost, replace)) {
-        const struct ctl_moment saved = {.is_time = true, .unix_ms = source->times_ms[0]};
-        answer = try_target(source, replace, saved, &source->targets[1], &has_gap);
-    }
-    if (answer == CTL_OK && has_gap && may_have_left(lost, replace)) {
+    if (answer == CTL_OK && has_gap && needs_target(source, replace, &move)) {
         (void)shard_complain("warning: at the time of the saved data, some slots were moving to "
                              "shard %u, and the archive cannot restore that shard as of that time. "
                              "If it had already written to those slots, these writes will be lost",
-                             lost->move_partner);
+                             move.to);
     }
     return answer;
 }
@@ -286,28 +306,52 @@ static enum ctl_exit add_target(struct replace_source *source, const struct repl
 static enum ctl_exit use_log(struct replace_source *source, struct replace *replace,
                              struct archived_shard *shard)
 {
+    struct replayed_shard *lost = &source->replayed[0];
     struct shard_state state;
-    enum ctl_exit answer = replay(&source->request.place, replace, shard, &source->lost, &state);
-    if (answer != CTL_OK || !source->lost.is_open) {
+    enum ctl_exit answer = replay(&source->request.place, replace, shard, lost, &state);
+    if (answer != CTL_OK || !lost->is_open) {
         return answer;
     }
-    answer = add_replayed(source, replace, shard, &source->lost.db, &state);
+    answer = add_replayed(source, replace, shard, &lost->db, &state);
     source->earlier_ms = shard->earlier_ms;
     replace->saved_count = source->count;
-    return answer == CTL_OK && may_have_left(&source->saved[0].state, replace)
-               ? add_target(source, replace)
-               : answer;
+    answer = answer == CTL_OK ? add_lost_target(source, replace) : answer;
+    return answer == CTL_OK ? add_frozen_target(source, replace) : answer;
 }
 
-static bool lacks_slots(const struct replace_source *source, struct replace *replace)
+/* Whether the new shard has slots that the first count states lack. */
+static bool lacks_slots(const struct replace_source *source, const struct replace *replace,
+                        uint32_t count, struct slot_set *out)
+{
+    replace_find_slots(replace, out);
+    for (uint32_t i = 0; i < count; i++) {
+        slot_set_remove(out, &source->saved[i].state.owned);
+    }
+    return slot_set_count(out) > 0;
+}
+
+/* Whether slots would come from a state that is after the time of --until. */
+static bool has_later_data(const struct replace_source *source, const struct replace *replace)
 {
     struct slot_set slots;
-    replace->saved_count = source->count;
-    replace_find_slots(replace, &slots);
-    for (uint32_t i = 0; i < source->count; i++) {
-        slot_set_remove(&slots, &source->saved[i].state.owned);
+    for (uint32_t i = 0; i < source->count && lacks_slots(source, replace, i, &slots); i++) {
+        if (source->times_ms[i] > source->until.unix_ms &&
+            slot_set_overlaps(&slots, &source->saved[i].state.owned)) {
+            return true;
+        }
     }
-    return source->count == 0 || slot_set_count(&slots) > 0;
+    return false;
+}
+
+/* Adds the shards of a point to the first count states. It replaces the point of an earlier call.
+ */
+static enum ctl_exit use_point(struct replace_source *source, const struct replace *replace,
+                               struct source_request request, const char *until, uint32_t count)
+{
+    source_close(&source->backup);
+    source->count = count;
+    request.until = until;
+    return use_backup(source, &request, replace);
 }
 
 static enum ctl_exit use_archive(struct replace_source *source, struct replace *replace)
@@ -318,19 +362,29 @@ static enum ctl_exit use_archive(struct replace_source *source, struct replace *
                                                 ? replace_lost_group(replace)
                                                 : source->until_group,
                                    .until = source->until};
-    const enum ctl_exit answer = use_log(source, replace, &shard);
-    if (answer != CTL_OK || !lacks_slots(source, replace)) {
-        return answer;
+    struct slot_set slots;
+    enum ctl_exit answer = use_log(source, replace, &shard);
+    const uint32_t count = source->count;
+    if (answer != CTL_OK || count == 0) {
+        return answer == CTL_OK ? use_backup(source, &request, replace) : answer;
+    }
+    if (!lacks_slots(source, replace, count, &slots)) {
+        return CTL_OK;
     }
     /* There are no points while a shard is lost, so --until itself may be in a gap. */
     const struct archive_text entry =
         archive_entry_name(&(struct archive_group){shard.number, shard.found}, shard.index, NULL);
     const struct archive_text cluster = archive_id_text(&shard.cluster);
-    if (shard.index != 0) {
-        request.place.cluster = cluster.text;
-        request.until = request.until == NULL ? NULL : entry.text;
+    request.place.cluster = cluster.text;
+    answer = use_point(source, replace, request, request.until == NULL ? NULL : entry.text, count);
+    /* Another shard may have marked that point late. The time itself selects an earlier one. */
+    if (answer == CTL_OK && source->until.is_time && has_later_data(source, replace) &&
+        use_point(source, replace, request, request.until, count) != CTL_OK) {
+        (void)shard_complain("warning: some slots get data from after the time of --until, because "
+                             "that time selects no usable point. The plan shows their time");
+        answer = use_point(source, replace, request, entry.text, count);
     }
-    return use_backup(source, &request, replace);
+    return answer;
 }
 
 enum ctl_exit replace_source_open(struct replace_source *source, struct replace *replace)
@@ -357,7 +411,7 @@ enum ctl_exit replace_source_open(struct replace_source *source, struct replace 
 void replace_source_close(struct replace_source *source)
 {
     source_close(&source->backup);
-    close_replayed(&source->lost);
-    close_replayed(&source->targets[0]);
-    close_replayed(&source->targets[1]);
+    for (uint32_t i = 0; i < REPLAYED_SHARDS_MAX; i++) {
+        close_replayed(&source->replayed[i]);
+    }
 }

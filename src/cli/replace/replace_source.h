@@ -6,6 +6,9 @@
 #include "cli/data/source.h"
 #include "replica/replace/replace.h"
 
+/* The lost shard, and up to three states of the shards to which it was moving slots. */
+enum { REPLAYED_SHARDS_MAX = 4 };
+
 /* A shard's state, rebuilt from the archive. */
 struct replayed_shard {
     char path[CTL_INPUT_PATH_BYTES];
@@ -16,11 +19,9 @@ struct replayed_shard {
 /* Begins zeroed. */
 struct replace_source {
     struct source backup; /* its parts are NULL if the archived log is enough */
-    struct replayed_shard lost;
-    /* The target of a move for which the lost shard had frozen slots, at up to two times. */
-    struct replayed_shard targets[2];
-    struct saved_shard saved[3 + LIMIT_SHARDS];
-    int64_t times_ms[3 + LIMIT_SHARDS]; /* of each, as Unix time */
+    struct replayed_shard replayed[REPLAYED_SHARDS_MAX]; /* those of the first entries of saved */
+    struct saved_shard saved[REPLAYED_SHARDS_MAX + LIMIT_SHARDS];
+    int64_t times_ms[REPLAYED_SHARDS_MAX + LIMIT_SHARDS]; /* of each, as Unix time */
     uint32_t count;
     enum replace_origin origin; /* the gravest among them */
     /* The caller sets these three. */

@@ -112,6 +112,10 @@ struct shard_id replace_lost_group(const struct replace *replace);
 uint64_t replace_maxmemory(const struct replace *replace);
 /* The slots that the shard will own, given the saved shards so far. */
 void replace_find_slots(const struct replace *replace, struct slot_set *out);
+/* The unfinished move from the shard, if its target may have been lost too; otherwise NULL. If that
+ * target was replaced already, *target_group is its former Raft group, and otherwise all zero. */
+const struct catalog_move *replace_find_lost_move(const struct replace *replace,
+                                                  struct shard_id *target_group);
 
 /* By rising gravity. */
 enum replace_origin {

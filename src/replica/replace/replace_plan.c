@@ -48,6 +48,27 @@ void replace_find_slots(const struct replace *replace, struct slot_set *out)
     }
 }
 
+const struct catalog_move *replace_find_lost_move(const struct replace *replace,
+                                                  struct shard_id *target_group)
+{
+    const struct catalog_move *move =
+        shard_catalog_move_of(replace_newest(replace)->catalog, replace->shard);
+    if (move == NULL || move->from != replace->shard) {
+        return NULL;
+    }
+    const struct replacement_report *target = replace->survivors[move->to];
+    if (target == NULL) {
+        *target_group = (struct shard_id){{0}};
+        return move;
+    }
+    /* The nodes that replace a target begin with the move rejected. */
+    *target_group = replace_latest(replace, move->to).lost_group;
+    return target->state.move.number == move->number && target->state.move.phase == MOVE_REJECTED &&
+                   !shard_id_is_zero(target_group)
+               ? move
+               : NULL;
+}
+
 void replace_plan_slots(struct replace *replace)
 {
     struct replace_plan *plan = &replace->plan;

@@ -156,13 +156,14 @@ enum result saved_shard_visit(const struct saved_shard *shard, const struct slot
     return result;
 }
 
-bool saved_shard_keep_accepted(struct shard_state *target, const struct shard_state *source)
+bool saved_shard_keep_accepted(struct shard_state *target, uint64_t move,
+                               const struct slot_set *slots)
 {
     struct slot_set others = target->owned;
     /* A target state from before the move has accepted nothing. If it owns these slots, its copy is
      * older than the source's. */
-    if (target->move.number >= source->move.number) {
-        slot_set_remove(&others, &source->move_slots);
+    if (target->move.number >= move) {
+        slot_set_remove(&others, slots);
     }
     slot_set_remove(&target->owned, &others);
     return slot_set_count(&target->owned) > 0;

@@ -34,10 +34,10 @@ struct saved_visitor {
     void (*on_call_row)(void *context, const struct state_row *row);
 };
 
-/* The source has frozen slots for a move to the target. Reduces target->owned to those that the
- * target has accepted, and returns whether any remain. The target's copy of them is newer. */
-MUST_CHECK bool saved_shard_keep_accepted(struct shard_state *target,
-                                          const struct shard_state *source);
+/* Reduces target->owned to the slots that the target has accepted in that move, and returns whether
+ * there are any. Its copy of them is newer than the source's. */
+MUST_CHECK bool saved_shard_keep_accepted(struct shard_state *target, uint64_t move,
+                                          const struct slot_set *slots);
 
 /* Visits the keys of these slots. RESULT_CORRUPT, not reported: the rows do not fit together. */
 MUST_CHECK enum result saved_shard_visit(const struct saved_shard *shard,
