@@ -64,6 +64,11 @@ class Story:
         assert self.cluster.await_move(self.move) == "done"
         self.cluster.move(slot_of(self.moved), 1)
 
+    def await_second_group(self, shard):
+        wait_until("the new nodes have a snapshot", lambda: len({
+            name.split("/snapshots/")[0] for name in self.archive.names(f"shard-0{shard}")
+            if "/snapshots/" in name}) == 2)
+
     def lose_both_shards(self, kept_files):
         """Also deletes what the archive has got since those files, except for the target's."""
         self.archiver.kill()
@@ -114,14 +119,26 @@ def test_a_slot_that_came_back_has_the_writes_of_the_move_target(story):
 
 
 @pytest.mark.parametrize("is_archived", [True, False], ids=["archived", "unarchived"])
-@pytest.mark.parametrize("first", ["source", "target"])
+@pytest.mark.parametrize("first", ["source", "target", "target-and-until"])
 def test_both_shards_of_the_move_are_lost(story, first, is_archived):
     story.lose_both_shards(story.archive.names() if is_archived else story.unmoved_files)
-    if first == "target":
+    words = ("--exclude", 2) if first == "source" else ()
+    if first != "source":
         story.replace(2, story.start_node(), "--exclude", 1, "--yes")
-    words = ("--exclude", 2) if first == "source" else ("--until", story.accepted) if is_archived else ()
+    if first == "target-and-until":
+        words = ("--until", story.accepted)
     story.expect_all_writes(story.replace(1, story.start_node(), *words, "--yes"),
                             b"while frozen" if is_archived else b"before the move")
+
+
+def test_a_time_after_the_replacement_of_the_target_has_its_former_writes(story):
+    story.source.kill()
+    story.target.kill()
+    story.replace(2, new := story.start_node(), "--exclude", 1, "--yes")
+    story.await_second_group(2)
+    until = story.clock.now()
+    story.write(new, story.cluster.key_in(2), b"after the time")
+    story.expect_all_writes(story.replace(1, story.start_node(), "--until", until, "--yes"))
 
 
 def test_a_shard_that_is_lost_again_keeps_its_writes_since_the_move_was_rolled_back(story):
@@ -129,8 +146,7 @@ def test_a_shard_that_is_lost_again_keeps_its_writes_since_the_move_was_rolled_b
     story.target.kill()
     story.replace(1, new := story.start_node(), "--exclude", 2, "--yes")
     story.write(new, story.moved, b"after the rollback")
-    wait_until("the new nodes have a snapshot", lambda: len({
-        name.split("/snapshots/")[0] for name in story.archive.names("shard-01") if "/snapshots/" in name}) == 2)
+    story.await_second_group(1)
     story.archiver.kill()
     new.kill()
     story.replace(1, story.start_node(), "--exclude", 2, "--yes")

@@ -354,10 +354,8 @@ enum ctl_exit archived_shard_fetch(const struct archive_source *source,
 {
     struct archive archive;
     struct archive_part part = {.mark_checksum = 0};
-    struct search search = {.archive = &archive,
-                            .shard = shard,
-                            .only = shard->until.is_time ? (struct shard_id){{0}} : shard->group,
-                            .until = shard->until};
+    struct search search = {
+        .archive = &archive, .shard = shard, .only = shard->group, .until = shard->until};
     enum ctl_exit answer =
         archive_open(&archive, source, NULL) && find_part(&search, source->cluster, &part)
             ? CTL_OK

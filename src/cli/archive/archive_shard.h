@@ -11,9 +11,9 @@ struct archived_shard {
     /* The Raft groups that the cluster is known to have had. The search adds to them, and uses only
      * the folders that have one of them. The caller frees items. */
     struct archive_groups relatives;
-    struct shard_id group; /* of the wanted state; all zero: the last one with that number */
-    /* A time selects the newest state of any group that is not after it, and an index that entry of
-     * the group. With neither, the group's whole log counts. */
+    struct shard_id group; /* of the wanted state; all zero: any group with that number */
+    /* A time selects the newest state that is not after it, and an index that entry of the group.
+     * With neither, the whole log of the last such group counts. */
     struct ctl_moment until;
     /* The results: */
     uint64_t index;        /* 0: the archive has no such state, so no file was written */

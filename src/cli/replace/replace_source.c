@@ -231,8 +231,8 @@ static bool needs_target(const struct replace_source *source, const struct repla
     return slot_set_overlaps(&slots, &move->slots);
 }
 
-/* Replays that state of the move's target. The slots that it has accepted come from there instead
- * of from the lost shard. Sets *has_gap if the archive does not cover the wanted time. */
+/* Replays the move's target as of shard.until, and takes the slots that it has accepted from there.
+ * Sets *has_gap unless it has replayed a state whose log reaches the wanted time. */
 static enum ctl_exit try_target(struct replace_source *source, const struct replace *replace,
                                 const struct catalog_move *move, struct archived_shard shard,
                                 bool *has_gap)
@@ -260,12 +260,14 @@ static enum ctl_exit add_lost_target(struct replace_source *source, const struct
     const struct move_report *own = &source->saved[0].state.move;
     struct archived_shard shard = {.until = source->until};
     const struct catalog_move *move = replace_find_lost_move(replace, &shard.group);
-    bool has_gap = false; /* The log of a lost shard always ends, so this needs no warning. */
-    if (move == NULL || (!source->until.is_time && source->until.index != 0) ||
-        (own->number == move->number && own->phase == MOVE_THAWED)) {
+    bool has_gap = false; /* It is ignored, because the plan shows the time of each copy. */
+    if (move == NULL || (!source->until.is_time && source->until.index != 0)) {
         return CTL_OK;
     }
-    return try_target(source, replace, move, shard, &has_gap);
+    /* The survivors' catalog may be out of date. A source that is past the move has newer data. */
+    const bool is_past =
+        own->number > move->number || (own->number == move->number && own->phase == MOVE_THAWED);
+    return is_past ? CTL_OK : try_target(source, replace, move, shard, &has_gap);
 }
 
 /* If the lost shard's state has frozen slots, it lacks the writes that their target has made. */
@@ -343,8 +345,7 @@ static bool has_later_data(const struct replace_source *source, const struct rep
     return false;
 }
 
-/* Adds the shards of a point to the first count states. It replaces the point of an earlier call.
- */
+/* Adds the shards of a point to the first count states, in place of an earlier call's point. */
 static enum ctl_exit use_point(struct replace_source *source, const struct replace *replace,
                                struct source_request request, const char *until, uint32_t count)
 {
@@ -357,11 +358,11 @@ static enum ctl_exit use_point(struct replace_source *source, const struct repla
 static enum ctl_exit use_archive(struct replace_source *source, struct replace *replace)
 {
     struct source_request request = source->request;
-    struct archived_shard shard = {.number = replace->shard,
-                                   .group = shard_id_is_zero(&source->until_group)
-                                                ? replace_lost_group(replace)
-                                                : source->until_group,
-                                   .until = source->until};
+    struct archived_shard shard = {
+        .number = replace->shard, .group = source->until_group, .until = source->until};
+    if (!source->until.is_time && shard_id_is_zero(&shard.group)) {
+        shard.group = replace_lost_group(replace);
+    }
     struct slot_set slots;
     enum ctl_exit answer = use_log(source, replace, &shard);
     const uint32_t count = source->count;

@@ -19,7 +19,8 @@ struct replayed_shard {
 /* Begins zeroed. */
 struct replace_source {
     struct source backup; /* its parts are NULL if the archived log is enough */
-    struct replayed_shard replayed[REPLAYED_SHARDS_MAX]; /* those of the first entries of saved */
+    /* replayed[i] holds the data of saved[i]. The later entries of saved come from the backup. */
+    struct replayed_shard replayed[REPLAYED_SHARDS_MAX];
     struct saved_shard saved[REPLAYED_SHARDS_MAX + LIMIT_SHARDS];
     int64_t times_ms[REPLAYED_SHARDS_MAX + LIMIT_SHARDS]; /* of each, as Unix time */
     uint32_t count;

@@ -61,12 +61,12 @@ const struct catalog_move *replace_find_lost_move(const struct replace *replace,
         *target_group = (struct shard_id){{0}};
         return move;
     }
-    /* The nodes that replace a target begin with the move rejected. */
+    /* The nodes that replace a target begin with the move cancelled. */
+    const struct move_report *report = &target->state.move;
+    const bool is_cancelled = report->number == move->number && report->phase == MOVE_REJECTED &&
+                              report->outcome == MOVE_CANCELLED;
     *target_group = replace_latest(replace, move->to).lost_group;
-    return target->state.move.number == move->number && target->state.move.phase == MOVE_REJECTED &&
-                   !shard_id_is_zero(target_group)
-               ? move
-               : NULL;
+    return is_cancelled && !shard_id_is_zero(target_group) ? move : NULL;
 }
 
 void replace_plan_slots(struct replace *replace)
