@@ -229,11 +229,23 @@ void sim_archive_request_mark(struct sim_archive *archive)
     sim_archive_await(archive);
 }
 
+const struct replica *sim_archive_newest_replica(const struct lab *lab)
+{
+    const struct replica *newest = NULL;
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        const struct replica *replica = lab->nodes[i].replica;
+        if (replica != NULL && (newest == NULL || replica->applied_index > newest->applied_index)) {
+            newest = replica;
+        }
+    }
+    return newest;
+}
+
 uint64_t sim_archive_left_index(const struct lab *lab)
 {
     struct shard_mark mark;
     uint64_t index = lab->oracle.committed_count;
-    const struct replica *replica = lab->nodes[0].replica;
+    const struct replica *replica = sim_archive_newest_replica(lab);
     if (replica != NULL && shards_state(replica)->standing == SHARD_MEMBER) {
         return UINT64_MAX;
     }

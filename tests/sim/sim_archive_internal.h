@@ -72,5 +72,7 @@ void sim_archive_note_births(struct sim_archive *archive);
 void sim_archive_request_mark(struct sim_archive *archive);
 /* A removed shard leaves after its last mark. UINT64_MAX: it is still a member. */
 uint64_t sim_archive_left_index(const struct lab *lab);
+/* The replica that has applied the most, or NULL. A removed node keeps an outdated state. */
+const struct replica *sim_archive_newest_replica(const struct lab *lab);
 
 #endif

@@ -326,7 +326,7 @@ static void restore_point(struct restoring *restoring, sim_point_visitor *visit,
 /* A shard without slots and keys is left out if its mark would delay the point's time. */
 static bool is_left_out(const struct restoring *restoring, const struct site *site)
 {
-    const struct replica *replica = site->lab->nodes[0].replica;
+    const struct replica *replica = sim_archive_newest_replica(site->lab);
     const struct sim_point *point = &restoring->point;
     const struct shard_mark *first = &restoring->sites[0].mark;
     struct shard_mark mark = {.number = 0};
@@ -352,9 +352,9 @@ static bool is_left_out(const struct restoring *restoring, const struct site *si
 /* A site that was removed, or has never joined, is in no point at the end. */
 static void check_last_point(struct restoring *restoring, const struct site *site)
 {
-    const struct lab_node *node = &site->lab->nodes[0];
-    if (node->replica == NULL || keyspace_level(node->replica->keyspace) < LEVEL_ARCHIVE ||
-        (site != restoring->sites && shards_state(node->replica)->standing != SHARD_MEMBER)) {
+    const struct replica *replica = sim_archive_newest_replica(site->lab);
+    if (replica == NULL || keyspace_level(replica->keyspace) < LEVEL_ARCHIVE ||
+        (site != restoring->sites && shards_state(replica)->standing != SHARD_MEMBER)) {
         return;
     }
     for (uint64_t index = site->image.meta.index + 1; entry_at(site, index) != NULL; index++) {
