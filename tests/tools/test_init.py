@@ -264,9 +264,12 @@ def test_voters_bootstrap_only_beside_an_empty_standby(build, tmp_path, shards, 
         wait_until("the voters decide", lambda: log.read_text().count(text) >= count * shards or "became leader" in log.read_text())
         assert "became leader" not in log.read_text()
 
-    with running(build, tmp_path, [*voters, standby], shards):
+    with running(build, tmp_path, [*voters, standby], shards) as nodes:
         for shard in range(shards):
             wait_until("the standby has joined", lambda: control("ping", "--ready", "-h", standby, "-p", 6379 + shard).returncode == 0)
+        for node in nodes[-shards:]:  # A learner is ready before it has stored its log, so a kill could leave it empty.
+            node.terminate()
+            assert node.wait() == 0
     for data in list(tmp_path.glob("machines/*/data-*")):
         if data.parent.name == standby:
             assert quorumctl(build, "recover", data, "--yes").returncode == 0
